@@ -51,10 +51,6 @@ impl Run {
                 run.command.env_remove(&name);
             }
         }
-        // With huge pages, the allocator of rustc causes fewer page faults.
-        if cfg!(target_os = "linux") && variable("MALLOC_CONF").is_none() {
-            run.command.env("MALLOC_CONF", "thp:always,metadata_thp:always");
-        }
         // Incremental compilation only pays from the second build on, and needs gigabytes.
         if variable("CI").is_some() && variable("CARGO_INCREMENTAL").is_none() {
             run.command.env("CARGO_INCREMENTAL", "0");
@@ -298,7 +294,6 @@ mod tests {
     #[test]
     fn a_command_is_shown_as_it_would_be_typed() {
         let run = Run::cargo(["doc", "--no-deps"])
-            .without("MALLOC_CONF")
             .env("CARGO_INCREMENTAL", "0")
             .env("RUSTDOCFLAGS", "-D warnings")
             .env("KUBEBUILDER_ASSETS", "/a/b");

@@ -35,6 +35,10 @@ pub(crate) enum Track {
     Prepare,
     /// After the preparation, one stage after another. These stages often wait for servers.
     Servers,
+    /// As [`Self::Prepare`], but `--rest` relies on the result of the short run.
+    Once,
+    /// In its turn on [`Self::Servers`]. It mostly waits, so the next stages start at once, except with `--all`.
+    Idle,
     /// Beside [`Self::Servers`], with the lowest priority. These stages only need a processor.
     Background,
 }
@@ -61,7 +65,7 @@ pub(crate) struct Context {
 /// All stages. Most of them build all packages with all features, so that they share the compiled crates.
 #[rustfmt::skip]
 pub(crate) const STAGES: &[Stage] = &[
-    Stage { name: "fmt", from: Extent::Short, track: Track::Prepare,
+    Stage { name: "fmt", from: Extent::Short, track: Track::Once,
         what: "formatting", run: fmt },
     Stage { name: "setup", from: Extent::Short, track: Track::Prepare,
         what: "protoc and the servers of this run are there", run: setup },
@@ -69,7 +73,7 @@ pub(crate) const STAGES: &[Stage] = &[
         what: "tests and examples compile", run: build },
     Stage { name: "faults", from: Extent::Rest, track: Track::Servers,
         what: "every fault of the fault matrix, on etcd 3.5", run: faults },
-    Stage { name: "nodes", from: Extent::Rest, track: Track::Servers,
+    Stage { name: "nodes", from: Extent::Rest, track: Track::Idle,
         what: "real kubelets and containers; the long journeys with --all or --only", run: real_nodes },
     Stage { name: "test", from: Extent::Short, track: Track::Servers,
         what: "unit and integration tests", run: test },
@@ -115,6 +119,12 @@ pub(crate) const STAGES: &[Stage] = &[
         what: "journeys beside the real operators; needs HYPERSHIFT_ASSETS", run: hypershift },
 ];
 
+impl Track {
+    pub(crate) const fn has_servers(self) -> bool {
+        matches!(self, Self::Servers | Self::Idle)
+    }
+}
+
 impl Scope {
     fn has_long_journeys(&self) -> bool {
         self.is_named || self.extent == Extent::All
@@ -125,7 +135,7 @@ impl Scope {
     fn result_name(&self, name: &str, track: Track) -> String {
         let option = match (name, &self.journey, self.share) {
             _ if self.extent == Extent::Short => " (short run)".to_owned(),
-            _ if track != Track::Servers => String::new(),
+            _ if !track.has_servers() => String::new(),
             _ if self.changes.is_some() => " --changed".to_owned(),
             ("nodes" | "hypershift", Some(text), _) => format!(" --journey {text}"),
             ("nodes", ..) if !self.has_long_journeys() => " (short)".to_owned(),
@@ -138,7 +148,7 @@ impl Scope {
             ("test", _, Some(Share(share))) => format!(" --share {share}"),
             _ => String::new(),
         };
-        let settings = if track == Track::Servers { settings() } else { String::new() };
+        let settings = if track.has_servers() { settings() } else { String::new() };
         format!("{name}{option}{settings}")
     }
 }
@@ -255,7 +265,12 @@ impl Context {
             return self.tools.everything();
         }
         let folders = self.tools.with_etcd()?;
-        self.tools.age()?;
+        match self.tools.age() {
+            Err(why) if variable("CI").is_none() => {
+                eprintln!("warning: the tests that start `age` cannot run: {why}");
+            }
+            found => drop(found?),
+        }
         Ok(folders)
     }
 

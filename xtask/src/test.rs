@@ -117,7 +117,7 @@ pub(crate) fn run(selection: &Selection) -> Result<()> {
 
 fn is_part_of(stage: &Stage, extent: Extent) -> bool {
     let lacks_operators = stage.name == "hypershift" && variable("HYPERSHIFT_ASSETS").is_none();
-    let has_run = stage.name == "fmt" && extent == Extent::Rest;
+    let has_run = stage.track == Track::Once && extent == Extent::Rest;
     stage.from <= extent && !lacks_operators && !has_run
 }
 
@@ -150,24 +150,25 @@ fn selected(names: &[String]) -> Result<Vec<&'static Stage>> {
 fn run_tracks(stages: &[&Stage], extent: Extent, context: &Context) -> Vec<Outcome> {
     let on = |track| stages.iter().copied().filter(move |stage| stage.track == track);
     thread::scope(|scope| {
-        let preparing: Vec<_> =
-            on(Track::Prepare).map(|stage| scope.spawn(move || run_here(stage, context))).collect();
+        let preparing: Vec<_> = on(Track::Once)
+            .chain(on(Track::Prepare))
+            .map(|stage| scope.spawn(move || run_here(stage, context)))
+            .collect();
         let mut outcomes: Vec<_> = preparing.into_iter().map(join).collect();
         // The short run only reads the warnings of its build, which needs no other process.
         let run = if extent == Extent::Short { run_here } else { run_in_background };
         let background = scope.spawn(move || {
             on(Track::Background).map(|stage| run(stage, context)).collect::<Vec<_>>()
         });
-        let mut nodes = None;
-        for stage in on(Track::Servers) {
-            // The short journeys on real nodes mostly wait, so the next stages run beside them.
-            if stage.name == "nodes" && extent != Extent::All {
-                nodes = Some(scope.spawn(move || run_here(stage, context)));
+        let mut idle = Vec::new();
+        for stage in stages.iter().filter(|stage| stage.track.has_servers()) {
+            if stage.track == Track::Idle && extent != Extent::All {
+                idle.push(scope.spawn(move || run_here(stage, context)));
             } else {
                 outcomes.push(run_here(stage, context));
             }
         }
-        outcomes.extend(nodes.map(join));
+        outcomes.extend(idle.into_iter().map(join));
         outcomes.extend(join(background));
         outcomes
     })
