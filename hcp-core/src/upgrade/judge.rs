@@ -93,6 +93,16 @@ impl<'a> Judge<'a> {
         // Most conditions are bad until the installation is finished.
         let conditions = if facts.is_some() { self.subject.object.conditions() } else { &[] };
         self.check_obstacles(None, self.subject.object.spec.paused_until.as_deref(), conditions);
+        let annotations = self.subject.object.metadata.annotations.as_ref();
+        if let Some(nodes) =
+            annotations.and_then(|all| all.get(crate::pause::HELD_NODES_ANNOTATION)).cloned()
+        {
+            self.add(
+                Severity::Refusal,
+                JsonPath::fields("metadata.annotations"),
+                UpgradeRule::MachinesHeld { nodes },
+            );
+        }
         let Some(facts) = facts else {
             let path = JsonPath::fields("status.version.history");
             // Without a version, no other rule applies. So nobody can accept this.

@@ -472,6 +472,13 @@ crate::rules! {
         OperatorDown = "operator-down",
             "the HyperShift operator has no ready pod, so no upgrade begins, and the conditions may be out of date",
             "repair the Deployment hypershift/operator";
+        /// A restore has left Machines paused, which no rollout can replace.
+        MachinesHeld {
+            /// Their Nodes.
+            nodes: String,
+        } = "machines-held",
+            "a restore has left the Machines of these Nodes paused, so the upgrade of their pools could not finish: {nodes}",
+            "restart their kubelets, and run `hcpctl remedy release-machines` for this cluster";
     }
 }
 

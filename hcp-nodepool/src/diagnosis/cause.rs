@@ -130,6 +130,8 @@ pub enum Cause {
         /// The namespace and the name.
         pod: String,
     },
+    /// A restore has paused the machine, because the restored data lack its Node.
+    HeldByRestore,
 }
 
 impl Rule for Cause {
@@ -160,6 +162,7 @@ impl Rule for Cause {
             Self::UpdateFailed { .. } => "update-failed",
             Self::Unexplained { .. } => "unexplained",
             Self::NoHost => "no-host",
+            Self::HeldByRestore => "held-by-restore",
             Self::PodReturns { .. } => "pod-returns",
         }
     }
@@ -169,6 +172,9 @@ impl Rule for Cause {
             Self::Refused { .. } => "correct the NodePool, or the object that the message names",
             Self::Paused { .. } => {
                 "find out who needs the pause; a move, restore or recovery ends its own, so let it finish"
+            }
+            Self::HeldByRestore => {
+                "when the restore has ended, restart the kubelet, and run `hcpctl remedy release-machines` for the cluster"
             }
             Self::NotStarted => "check that the HyperShift operator runs, and read its log",
             Self::ClusterApiBehind { .. } => {
@@ -275,6 +281,9 @@ impl fmt::Display for Cause {
             Self::Updating => "the node is being updated in place".to_owned(),
             Self::UpdateFailed { message } => format!("the update in place has failed: {message}"),
             Self::Unexplained { message } => format!("the pool reports: {message}"),
+            Self::HeldByRestore => {
+                "a restore keeps the machine paused until its Node is ready".to_owned()
+            }
             Self::NoHost => "no host is free for this machine".to_owned(),
         };
         let words: Vec<_> = text.split_whitespace().filter(|word| *word != "*").collect();

@@ -1,14 +1,15 @@
 //! [`diagnose`]: collects the holds of a pool, and decides which ones need a person.
 
-use hcp_core::Rule as _;
 use hcp_core::api::NodePool;
 use hcp_core::conditions::names::hosted_cluster_conditions::RECONCILIATION_ACTIVE;
 use hcp_core::conditions::names::node_pool_conditions::{
     REACHED_IGNITION_ENDPOINT, ROLLOUT_PROGRESSING,
 };
 use hcp_core::conditions::{ConditionStatus, find};
+use hcp_core::pause::RESTORE_HOLD;
 use hcp_core::platform::PlatformType;
 use hcp_core::upgrade::rollout::{Phase, RolloutPolicy, RolloutState, Stuck, pool_rollout};
+use hcp_core::{CAPI_PAUSED, Rule as _};
 use jiff::{SignedDuration, Timestamp};
 use kube_core::{DynamicObject, ResourceExt as _};
 
@@ -78,6 +79,7 @@ fn patience(cause: &Cause, pool: &NodePool) -> Option<SignedDuration> {
         Cause::Refused { .. }
         | Cause::Paused { .. }
         | Cause::CannotCreate { .. }
+        | Cause::HeldByRestore
         | Cause::ManualDeletion
         | Cause::Quota { .. }
         | Cause::InstanceFailed { .. }
@@ -111,7 +113,11 @@ fn of_machine(
         }
     }
     let name = capi::node_name(object);
+    let is_held =
+        object.annotations().get(CAPI_PAUSED).is_some_and(|by| by.starts_with(RESTORE_HOLD));
     let holds = match seen.nodes.iter().find(|node| node.metadata.name.as_deref() == name) {
+        // The conditions of a paused machine are frozen, and may look healthy.
+        _ if is_held => vec![Hold::new(Cause::HeldByRestore, None)],
         Some(node) => node::holds(reported, object, node, seen, now),
         None => Vec::from_iter(reported),
     };
