@@ -75,6 +75,7 @@ impl BackupStore {
     /// [`BackupError::Drill`] if etcd does not start with the backup, has other contents, or refuses the write.
     /// Another [`BackupError`] if a file of the backup is gone or damaged.
     pub async fn drill(&self, backup: &Backup) -> Result<Drill, BackupError> {
+        Box::pin(self.warn_if_unprotected(&backup.cluster)).await;
         let began = Instant::now();
         let scratch = self.scratch()?;
         if SocketAddr::from_pathname(scratch.path().join(SOCKET)).is_err() {

@@ -176,6 +176,28 @@ impl Tls {
         Ok(tls)
     }
 
+    /// Returns `true` only if both PEM texts can be read, and no CA in `ca` has signed the client certificate.
+    #[cfg(feature = "kube")]
+    pub(crate) fn has_other_signer(ca: &[u8], certificate: &[u8]) -> bool {
+        use rustls::CertificateError::{BadSignature, UnknownIssuer};
+        use rustls::pki_types::UnixTime;
+        use rustls::server::WebPkiClientVerifier;
+
+        let verdict = || {
+            let chain = Pem::text(CERTIFICATE, certificate).certificates().ok()?;
+            let (own, others) = chain.split_first()?;
+            let mut roots = rustls::RootCertStore::empty();
+            roots.add_parsable_certificates(Pem::text(CA, ca).certificates().ok()?);
+            let verifier = WebPkiClientVerifier::builder_with_provider(
+                roots.into(),
+                Arc::clone(CryptoProvider::get_default()?),
+            );
+            let issued = UnixTime::since_unix_epoch(life_of(own)?.0.as_duration().unsigned_abs());
+            verifier.build().ok()?.verify_client_cert(own, others, issued).err()
+        };
+        matches!(verdict(), Some(rustls::Error::InvalidCertificate(BadSignature | UnknownIssuer)))
+    }
+
     pub(super) fn lives(&self) -> impl Iterator<Item = (&'static str, Life)> {
         ["the CA", "the client certificate"]
             .into_iter()

@@ -102,6 +102,16 @@ pub enum KubeError {
         /// The problem, and the remedy.
         problem: String,
     },
+    /// `HyperShift` has made a new CA, usually because somebody has deleted the old one, but has kept the old certificates.
+    #[error(
+        "Secret {namespace}/etcd-signer was replaced: ConfigMap etcd-ca no longer signs the certificates of etcd, so a \
+         member that restarts cannot join; run `hcpctl remedy renew-etcd-certificates` for this cluster"
+    )]
+    #[non_exhaustive]
+    SignerReplaced {
+        /// The namespace.
+        namespace: String,
+    },
 }
 
 impl KubeError {
@@ -340,6 +350,9 @@ async fn read_tls(client: &KubeClient, namespace: &str) -> Result<(String, Tls),
     let ca = ca.ok_or_else(|| lacks(format!("ConfigMap {authority}"), "ca.crt"))?;
     let tls = Tls::from_pem(ca, part("etcd-client.crt")?, part("etcd-client.key")?)
         .map_err(|source| KubeError::Tls { namespace: namespace.to_owned(), source })?;
+    if Tls::has_other_signer(ca.as_bytes(), part("etcd-client.crt")?) {
+        return Err(KubeError::SignerReplaced { namespace: namespace.to_owned() });
+    }
     Ok((version, tls))
 }
 

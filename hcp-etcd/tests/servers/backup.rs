@@ -275,6 +275,11 @@ async fn secrets_stay_secret() {
     let url = store.presigned_url(&backup, Duration::from_secs(60)).await.unwrap();
     assert!(url.reveal().len() <= 1024 && url.reveal().contains("X-Amz-Signature="));
     assert_eq!(download(&server, url.reveal()).await, backup.size);
+    let url = store.restore_snapshot_url(&backup, PATIENCE).await.unwrap();
+    assert_eq!(download(&server, url.reveal()).await, backup.size);
+    let mut damaged = backup.clone();
+    damaged.sha256 = [0; 32].into();
+    store.restore_snapshot_url(&damaged, PATIENCE).await.unwrap_err();
     let too_long = store.presigned_url(&backup, Duration::from_secs(8 * 24 * 60 * 60)).await;
     assert!(matches!(too_long, Err(BackupError::Config(_))));
 

@@ -51,6 +51,7 @@ impl Protector {
         let (newest, failure, progress) =
             (backups.subscribe(), backups.problem(), recorder.subscribe());
         let drilled = drills.as_ref().map(Drills::subscribe);
+        let backup_metrics = metrics.backup.of_cluster(client.topology().name());
         let publishing = async {
             let since = SystemClock.now();
             loop {
@@ -65,6 +66,10 @@ impl Protector {
                     recording: progress.borrow().clone(),
                     since,
                 };
+                // The scheduler does not know the backups of the recorder, or those for new members.
+                if seen.newest.is_some() {
+                    backup_metrics.found(seen.newest.as_ref());
+                }
                 self.publish(seen.judge(&self.schedule, self.period, SystemClock.now()));
                 sleep(self.period / 5).await;
             }

@@ -357,7 +357,7 @@ impl fmt::Display for HostRestored {
         let missing = self.missing.iter().map(MemberName::as_str).collect::<Vec<_>>().join(", ");
         match &self.unshared {
             _ if missing.is_empty() => {
-                f.write_str("\nAll members are restored. Start etcd on all hosts.")
+                f.write_str("\nAll members are restored. Start etcd on all hosts.\nIf the addresses are new, give them to the clients, also to the process that takes backups.")
             }
             None => write!(
                 f,

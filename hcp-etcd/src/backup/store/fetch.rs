@@ -196,6 +196,30 @@ impl BackupStore {
         Ok(Secret::new(url))
     }
 
+    /// Verifies a backup, and returns a URL for `restoreSnapshotURL` of a new `HostedCluster`.
+    ///
+    /// # Errors
+    /// [`BackupError`] if the backup is damaged, or if `HyperShift` could not use the file or its URL.
+    pub async fn restore_snapshot_url(
+        &self,
+        backup: &Backup,
+        valid: Duration,
+    ) -> Result<Secret, BackupError> {
+        let refused = |problem: &str| Err(BackupError::Config(problem.to_owned()));
+        if !backup.is_plain() {
+            return refused(
+                "HyperShift cannot read a compressed or encrypted backup; export the backup, and import it into a plain store",
+            );
+        }
+        let url = self.presigned_url(backup, valid).await?;
+        if url.reveal().len() > 1024 {
+            return refused(
+                "the URL exceeds the 1024 characters that HyperShift accepts; sign it with credentials that have no session token",
+            );
+        }
+        self.copy_to(backup, &mut sink()).await.map(|()| url)
+    }
+
     pub(in crate::backup) async fn fetch_into(
         &self,
         scratch: &Scratch,

@@ -9,6 +9,7 @@ use super::objects::entry_of;
 use crate::backup::BackupError;
 use crate::backup::manifest::directory;
 use crate::backup::restore::{Run, SharedRun};
+use crate::snapshot::raised_revision;
 use crate::topology::MemberName;
 
 impl BackupStore {
@@ -41,6 +42,25 @@ impl BackupStore {
             }
         }
         Ok((number, Some(SharedRun { run, done })))
+    }
+
+    /// Warns if etcd was restored, and no backup was taken of the restored cluster. Old backups still
+    /// pass each check then, though nothing protects new writes.
+    pub(in crate::backup) async fn warn_if_unprotected(&self, cluster: &str) {
+        // A drill needs no permission to list.
+        let Ok((_, Some(SharedRun { run, done }))) = self.last_restore(cluster).await else {
+            return;
+        };
+        let Ok(newest) = self.newest_taken(cluster, None).await else { return };
+        if done.len() == run.members.len()
+            && newest.is_none_or(|backup| backup.revision < raised_revision(0, run.began))
+        {
+            warn!(
+                target: "hcp_etcd::unchecked",
+                "{cluster} was restored at {:.0}, and has no backup since then; check that the process that takes backups has the current endpoints",
+                run.began
+            );
+        }
     }
 
     /// Stores a run under this number, and returns the run of the host that was first.
