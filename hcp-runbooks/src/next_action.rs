@@ -130,6 +130,8 @@ pub enum NextAction {
     ReadLog,
     /// Try the published address of the API.
     TryAddress,
+    /// Release the Machines that a restore holds, as far as their Nodes are ready.
+    ReleaseMachines,
 }
 
 impl fmt::Display for NextAction {
@@ -143,6 +145,7 @@ impl fmt::Display for NextAction {
             Self::NameMoment => "the choice `at`",
             Self::ReadLog => "the log of the container",
             Self::TryAddress => "`StatusQuery::address`",
+            Self::ReleaseMachines => "`SafeRemedy::ReleaseMachines`",
             Self::CleanUp => "`CleanUp`",
             Self::NameSite => "`Standby::of_site`",
             Self::Wait => "a later attempt",

@@ -4,7 +4,7 @@
 //! # use hcp_runbooks as hcp;
 //! # async fn example(client: hcp::kube::Client) -> hcp::kube::Result<()> {
 //! for request in hcp::permissions::Task::RepairEtcd.denied(&client).await? {
-//!     println!("you must not {request}");
+//!     println!("you lack permission to {request}");
 //! }
 //! # Ok(()) }
 //! ```
@@ -53,7 +53,14 @@ impl Task {
         let mut denied = Vec::new();
         for &(verb, resource) in self.writes() {
             let request = Request { verb, resource: resource.to_owned(), namespace: String::new() };
-            if !request.is_allowed(client).await? {
+            // A role may list the names that the task uses.
+            let name = match (verb, resource) {
+                ("delete", "pods") => Some("etcd-0"),
+                ("delete", "persistentvolumeclaims") => Some("data-etcd-0"),
+                ("update", "leases.coordination.k8s.io") => Some("hcp-etcd"),
+                _ => None,
+            };
+            if !request.is_allowed_for(client, name).await? {
                 denied.push(request);
             }
         }
@@ -81,6 +88,10 @@ impl Task {
 
 impl Request {
     pub(crate) async fn is_allowed(&self, client: &Client) -> kube::Result<bool> {
+        self.is_allowed_for(client, None).await
+    }
+
+    async fn is_allowed_for(&self, client: &Client, name: Option<&str>) -> kube::Result<bool> {
         let (resource, group) = self.resource.split_once('.').unwrap_or((&self.resource, ""));
         let (resource, subresource) = resource.split_once('/').unwrap_or((resource, ""));
         let resource_attributes = Some(ResourceAttributes {
@@ -88,6 +99,7 @@ impl Request {
             group: Some(group.to_owned()),
             resource: Some(resource.to_owned()),
             subresource: Some(subresource.to_owned()),
+            name: name.map(str::to_owned),
             namespace: Some(self.namespace.clone()),
             ..ResourceAttributes::default()
         });

@@ -169,7 +169,7 @@ fn of_fleet(fleet: &FleetStatus) -> Vec<Check> {
         checks.push(Check {
             check: "not checked".to_owned(),
             ok,
-            message: fleet.gaps().join("\n"),
+            message: fleet.gaps(false).join("\n"),
         });
     }
     let etcds = fleet.clusters.iter().flat_map(|cluster| &cluster.etcd);

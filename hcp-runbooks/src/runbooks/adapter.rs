@@ -1,12 +1,15 @@
 //! Reads parts and applies effects on real servers. Nothing here decides.
 
 mod addresses;
+mod admission;
 pub(crate) mod apply;
 pub(crate) mod capture;
+mod certificates;
 pub(crate) mod connection;
 mod copy;
 mod disks;
 mod etcd;
+pub(crate) mod events;
 mod exec;
 mod hosted_nodes;
 mod hosts;

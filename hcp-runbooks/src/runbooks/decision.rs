@@ -16,7 +16,8 @@ use super::effect::{Effect, Outcome};
 use super::location::{Location, Side};
 use super::reason::{Refusal, Wait};
 use super::view::addresses::ExternalDns;
-use super::view::etcd::{Etcd, Repairs};
+use super::view::admission::Denial;
+use super::view::etcd::{Certificates, Etcd, Repairs};
 use super::view::hosts::{ClusterDeployment, Hosts};
 use super::view::hub::Attachment;
 use super::view::inventory::{HostedNode, Inventory, LiveKeys};
@@ -197,6 +198,15 @@ parts! {
     FullDisks full_disks: Vec<String>,
     ManagementNodes management_nodes: Vec<ManagementNode>,
     MemberVolumes member_volumes: Vec<MemberVolume>,
+    /// The pods that admission would not accept.
+    Denials denials: Vec<Denial>,
+    /// The answers with which admission rejects copies of the other side's namespace and roots.
+    CopyDenials copy_denials: Vec<String>,
+    /// `true` if the namespace of the roots is terminating.
+    HomeIsDeleted home_is_deleted: bool,
+    /// The reason why a new run could not pause the cluster.
+    PauseObstacle pause_obstacle: Option<String>,
+    EtcdCertificates etcd_certificates: Certificates,
     Overdrafts overdrafts: Vec<Overdraft>,
     WaitingPods waiting_pods: Vec<WaitingPod>,
     /// The Secrets beside the roots that hold an encryption key, with its name in the API server.

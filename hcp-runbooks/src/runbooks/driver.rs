@@ -16,7 +16,7 @@ use super::adapter::connection::Connections;
 use super::decision::{Decision, Views};
 use super::effect::joined;
 use super::engine::{self, Listener};
-use super::error::{Fault, Stopped};
+use super::error::{Fault, RunbookError, Stopped};
 use super::journal::record::Stored;
 use super::journal::{Claim, Journal};
 use super::key::Key;
@@ -171,18 +171,21 @@ pub(super) fn drive<'a, R: Runbook>(
 ) -> BoxFuture<'a, Result<RunResult, Stopped>> {
     async move {
         if let (Direction::Run, Some(obstacle)) = (direction, runbook.shell_mut().obstacle.take()) {
-            return Err(*obstacle);
+            return Err(Stopped { unfinished: Some(runbook.shell().state.situation()), ..*obstacle });
         }
         let shell = runbook.shell();
         let cluster = &shell.connections.location.target;
         let span = info_span!(target: LOG_TARGET, "runbook", runbook = R::State::RUNBOOK, hosted_cluster = %cluster, run = shell.state.run());
-        let ended = work(&runbook, direction, &mut progress).boxed().instrument(span.clone()).await;
+        let mut unfinished = shell.is_continued.then(|| shell.state.situation());
+        let ended = work(&runbook, direction, &mut progress, &mut unfinished).boxed().instrument(span.clone()).await;
         let ended = match ended {
             Err(fault) => result_of_other_process(shell, direction, fault).await,
             result => result,
         };
         ended.map_err(|fault| {
-            let stopped = R::explain(shell.describe(fault));
+            let mut stopped = R::explain(shell.describe(fault));
+            let is_of_others = matches!(stopped.error, RunbookError::Taken { .. }) || stopped.has("run-ended");
+            stopped.unfinished = unfinished.filter(|_| !is_of_others);
             let reasons = joined(stopped.reasons.iter().map(|reason| reason.id));
             warn!(target: LOG_TARGET, parent: &span, reasons, error = causes(&stopped), "stopped");
             stopped
@@ -191,10 +194,12 @@ pub(super) fn drive<'a, R: Runbook>(
     .boxed()
 }
 
+/// `unfinished` gets the state in which an error leaves the cluster.
 async fn work<R: Runbook>(
     runbook: &R,
     direction: Direction,
     progress: Listener<'_>,
+    unfinished: &mut Option<&'static str>,
 ) -> Result<RunResult, Fault> {
     let shell = runbook.shell();
     if direction == Direction::Undo {
@@ -203,6 +208,7 @@ async fn work<R: Runbook>(
     let prepared = runbook.prepare(direction).await?;
     let planned = shell.state.clone();
     let mut journal = Journal::take(claim(&shell.connections), planned, shell.is_continued).await?;
+    *unfinished = None;
     let ended = match open(runbook, direction, &mut journal).await {
         Ok(None) => run_or_retreat(runbook, &mut journal, progress).await,
         Ok(Some(over)) => return close(shell, journal, over).await,
@@ -220,6 +226,7 @@ async fn work<R: Runbook>(
         }
         Ok(result) => runbook.end(journal, prepared).await.map(|()| result),
         Err(fault) => {
+            *unfinished = Some(journal.state.situation());
             journal.release().await;
             Err(fault)
         }
@@ -307,7 +314,7 @@ async fn run<R: Runbook>(
         let Some((time, late)) = limit else { return work };
         timeout(time, work).map(|ended| ended.unwrap_or_else(|_| Err(late.into()))).boxed()
     };
-    engine::run_steps(&shell.connections.location, journal, attempt, progress).await?;
+    engine::run_steps(&shell.connections, journal, attempt, progress).await?;
     let concluded = runbook.conclude(journal.state.clone(), result_of(&journal.state));
     let result = journal.hold(concluded).await??;
     record(shell, journal, Some(&result)).await?;

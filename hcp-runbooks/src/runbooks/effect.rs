@@ -62,6 +62,14 @@ pub(crate) enum Effect {
     SaveNodes(Vec<String>),
     /// Creates these Nodes from their copies, as far as there are any.
     RecreateNodes(Vec<String>),
+    /// Writes the Nodes of the held Machines onto this `HostedCluster`, or removes that annotation.
+    NoteHeldNodes(ObjectId, Option<String>),
+    /// Gives a node of the management cluster the taint with which Kubernetes removes its pods.
+    FenceNode(String),
+    /// Keeps this `PersistentVolume` when its claim is deleted.
+    RetainVolume(String),
+    DeleteClaim(String),
+    DeleteSecret(&'static str),
 
     CreateNamespaces,
     /// Copies the Lease of the run, which keeps other runbooks away from the destination.
@@ -261,6 +269,11 @@ impl fmt::Display for Effect {
             Self::SendTail(base) => write!(f, "send the writes since {}", base.file),
             Self::SaveNodes(nodes) => write!(f, "save the Nodes {}", joined(nodes)),
             Self::RecreateNodes(nodes) => write!(f, "create the Nodes {}", joined(nodes)),
+            Self::NoteHeldNodes(cluster, _) => write!(f, "note the held Machines on {cluster}"),
+            Self::FenceNode(node) => write!(f, "taint node {node} as out of service"),
+            Self::RetainVolume(volume) => write!(f, "keep the data of volume {volume}"),
+            Self::DeleteClaim(claim) => write!(f, "delete claim {claim}"),
+            Self::DeleteSecret(secret) => write!(f, "delete Secret {secret}"),
             Self::SuspendRecoveryJob => f.write_str("suspend Job etcd-recovery"),
             Self::ResumeRecoveryJob => f.write_str("resume Job etcd-recovery"),
             Self::SetHandsOff(Some(_)) => f.write_str("forbid automatic repairs of etcd"),
@@ -321,10 +334,15 @@ pub(crate) fn joined(items: impl IntoIterator<Item = impl fmt::Display>) -> Stri
     items.into_iter().map(|item| item.to_string()).collect::<Vec<_>>().join(", ")
 }
 
+/// Lists items on which a person must work, so none is left out. The items may be text of a tenant.
+pub(crate) fn every_one(items: impl IntoIterator<Item = impl fmt::Display>) -> String {
+    hcp_core::Printable::new(&joined(items)).to_string()
+}
+
 /// Lists the first items, and counts the others. The items may be text of a tenant.
 pub(crate) fn some_of(items: impl IntoIterator<Item = impl fmt::Display>) -> String {
     let mut items = items.into_iter();
-    let first = hcp_core::Printable::new(&joined(items.by_ref().take(4))).to_string();
+    let first = every_one(items.by_ref().take(4));
     match items.count() {
         0 => first,
         more => format!("{first} and {more} more"),

@@ -11,15 +11,15 @@ use tokio::time::{Instant, timeout};
 use tracing::{Instrument as _, debug, info, info_span, warn};
 
 use super::adapter::connection::Connections;
-use super::adapter::{apply, observe};
+use super::adapter::{apply, events, observe};
 use super::decision::{Decision, Next, Seen, SiteView, Views};
 use super::effect::{Effect, Outcome, joined};
 use super::error::Fault;
 use super::failures::Failures;
 use super::journal::Journal;
 use super::journal::record::Stored;
-use super::location::{Location, Side};
-use super::reason::Wait;
+use super::location::Side;
+use super::reason::{Reason, Wait};
 use super::steps::{Progress, Row};
 use super::timing::{STALL_TIMEOUT, STEP_TIMEOUT};
 use crate::causes::causes;
@@ -28,6 +28,9 @@ const LOG_TARGET: &str = "hcp::runbooks::engine";
 
 /// The rounds of effects in one attempt. More mean that somebody works against the run.
 const MAX_ROUNDS: usize = 50;
+
+/// The time for which a step waits before each look at the Events.
+const EVENTS_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The caller's function for progress.
 pub(crate) type Listener<'a> = &'a mut (dyn FnMut(&Progress<'_>) + Send);
@@ -106,13 +109,13 @@ async fn act(
 
 /// Runs the steps that are not done yet.
 pub(crate) async fn run_steps<'f, S: Stored>(
-    location: &Location,
+    connections: &Connections,
     journal: &mut Journal<S>,
     attempt: impl Fn(S) -> BoxFuture<'f, Result<S::Event, Fault>>,
     progress: Listener<'_>,
 ) -> Result<(), Fault> {
     journal.state.reopen();
-    let mut runner = Runner { location, progress, slowest: Duration::ZERO };
+    let mut runner = Runner { connections, progress, slowest: Duration::ZERO };
     while let Some(row) = journal.state.row() {
         let state = &journal.state;
         let span = info_span!(target: LOG_TARGET, "step", step = row.name, number = state.done() + 1, undo = state.is_undo());
@@ -128,7 +131,7 @@ pub(crate) async fn run_rows<'f, Step: Copy>(
     attempt: impl Fn(Step) -> BoxFuture<'f, Result<(), Fault>>,
     progress: Listener<'_>,
 ) -> Result<(), Fault> {
-    let mut runner = Runner { location: &connections.location, progress, slowest: Duration::ZERO };
+    let mut runner = Runner { connections, progress, slowest: Duration::ZERO };
     for (index, row) in rows.iter().enumerate() {
         let mut waits = Waits::new(row.name, index, rows.len());
         while runner
@@ -143,7 +146,7 @@ pub(crate) async fn run_rows<'f, Step: Copy>(
 }
 
 struct Runner<'a> {
-    location: &'a Location,
+    connections: &'a Connections,
     progress: Listener<'a>,
     /// The time that attempts get since one has needed more than its row allows.
     slowest: Duration,
@@ -156,13 +159,16 @@ struct Waits {
     begun: Instant,
     last_news: Instant,
     last: Option<Wait>,
+    events_read: Instant,
+    /// The Warning event that the last report has quoted.
+    event: Option<String>,
 }
 
 impl Waits {
     fn new(step: &'static str, index: usize, of: usize) -> Self {
         let done = Progress { step, number: index + 1, of, missing: None, reason: None };
         let begun = Instant::now();
-        Self { done, begun, last_news: begun, last: None }
+        Self { done, begun, last_news: begun, last: None, events_read: begun, event: None }
     }
 }
 
@@ -181,13 +187,47 @@ impl Runner<'_> {
             if let Some(event) = self.judge(ended, row, &mut waits)? {
                 break event;
             }
+            journal.hold(self.quote_event(&mut waits)).await?;
             journal.rest().await?;
         };
+        let given_up =
+            S::why_given_up(&event).map(|cause| Wait::StepGivenUp { cause: cause.to_owned() });
         journal.state.finish_step(event);
         journal.save().await?;
-        info!(target: LOG_TARGET, "done");
-        (self.progress)(&waits.done);
+        if let Some(given_up) = given_up {
+            self.report(&given_up.describe(&self.connections.location), &waits);
+        } else {
+            info!(target: LOG_TARGET, "done");
+            (self.progress)(&waits.done);
+        }
         Ok(())
+    }
+
+    /// Repeats the last report if its workload has a new Warning event. Such an event is no progress.
+    async fn quote_event(&mut self, waits: &mut Waits) {
+        let Some(wait) =
+            waits.last.as_ref().filter(|_| waits.events_read.elapsed() >= EVENTS_INTERVAL)
+        else {
+            return;
+        };
+        let since = SystemClock.now() - waits.begun.elapsed() - EVENTS_INTERVAL;
+        let event = events::explain(self.connections, wait, since).boxed().await;
+        if event.is_some() && event != waits.event {
+            let mut reason = wait.describe(&self.connections.location);
+            reason.details = Some(
+                reason.details.into_iter().chain(event.clone()).collect::<Vec<_>>().join("\n"),
+            );
+            self.report(&reason, waits);
+        }
+        (waits.event, waits.events_read) = (event, Instant::now());
+    }
+
+    fn report(&mut self, reason: &Reason, waits: &Waits) {
+        (self.progress)(&Progress {
+            missing: Some(&reason.to_string()),
+            reason: Some(reason),
+            ..waits.done
+        });
     }
 
     fn limit<Step, Guard>(&self, row: &Row<Step, Guard>) -> Duration {
@@ -219,13 +259,10 @@ impl Runner<'_> {
             return Err(Fault::Stuck(row.name, wait));
         }
         if is_news {
-            let reason = wait.describe(self.location);
+            let reason = wait.describe(&self.connections.location);
             debug!(target: LOG_TARGET, reason = reason.id, place = reason.place, "waiting");
-            (self.progress)(&Progress {
-                missing: Some(&reason.to_string()),
-                reason: Some(&reason),
-                ..waits.done
-            });
+            self.report(&reason, waits);
+            waits.event = None;
             waits.last_news = Instant::now();
             waits.last = Some(wait);
         }

@@ -25,7 +25,7 @@ pub enum RunbookError {
     #[error("{0}")]
     Refused(String),
     /// Another process works on the cluster.
-    #[error("{holder} works on {namespace}; wait for its end")]
+    #[error("{holder} works on {namespace}; wait until that process has ended")]
     Taken {
         /// The control-plane namespace.
         namespace: String,
@@ -111,6 +111,8 @@ pub struct Stopped {
     pub reasons: Vec<Reason>,
     /// The error that `plan`, `run` or `undo` returns in this case.
     pub error: RunbookError,
+    /// What is down or paused, if this process leaves a run unfinished. To resume the run, make the same request again.
+    pub unfinished: Option<&'static str>,
 }
 
 impl Stopped {
@@ -176,12 +178,12 @@ impl Stopped {
 
     pub(super) fn refused(reasons: Vec<Reason>) -> Self {
         let text = list(&reasons, Reason::to_string);
-        Self { reasons, error: RunbookError::Refused(text) }
+        Self { reasons, error: RunbookError::Refused(text), unfinished: None }
     }
 
     fn stuck(step: &'static str, reason: Reason) -> Self {
         let error = RunbookError::Stuck { step, missing: reason.to_string() };
-        Self { reasons: vec![reason], error }
+        Self { reasons: vec![reason], error, unfinished: None }
     }
 }
 
@@ -283,10 +285,12 @@ impl Fault {
             Self::Waiting(wait) => {
                 let reason = wait.describe(location);
                 let error = RunbookError::Etcd(reason.to_string().into());
-                Stopped { reasons: vec![reason], error }
+                Stopped { reasons: vec![reason], error, unfinished: None }
             }
             Self::Stuck(step, wait) => Stopped::stuck(step, wait.describe(location)),
-            Self::Failed(error, _) => Stopped { reasons: Vec::new(), error: *error },
+            Self::Failed(error, _) => {
+                Stopped { reasons: Vec::new(), error: *error, unfinished: None }
+            }
         }
     }
 }

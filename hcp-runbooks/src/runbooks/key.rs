@@ -42,7 +42,7 @@ pub(super) enum Use {
         unfinished: Option<String>,
     },
     Running,
-    Ended(RunResult),
+    Ended(Box<RunResult>),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -96,7 +96,7 @@ impl<'a> Key<'a> {
             None => self.result().await?,
             known => known,
         };
-        result.map(Use::Ended).ok_or_else(|| {
+        result.map(Box::new).map(Use::Ended).ok_or_else(|| {
             let key = self.text.to_owned();
             Refusal::ResultUnknown { key, lease: self.place(), begun: record.begun }.into()
         })

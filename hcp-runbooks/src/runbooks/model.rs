@@ -20,6 +20,8 @@ pub(super) mod process;
 #[cfg(test)]
 mod recovery;
 #[cfg(test)]
+mod remedies;
+#[cfg(test)]
 mod restore_refusals;
 pub(super) mod samples;
 #[cfg(test)]

@@ -43,6 +43,8 @@ pub(super) struct Order {
     pub(super) key: Option<String>,
     pub(super) bundle: Option<Bundle>,
     pub(super) hub: Option<Client>,
+    /// The person or the program that others see as the holder of the Lease.
+    pub(super) user: Option<String>,
     pub(super) encryption_keys: Keys,
     pub(super) wish: Wish,
 }
@@ -82,6 +84,7 @@ impl Order {
         };
         connections.options = self.wish.options.clone();
         connections.process = process.clone();
+        connections.process.holder.extend(self.user.iter().flat_map(|user| [" (", user, ")"]));
         connections.bundle.clone_from(&self.bundle);
         connections.amendments.keys = self.encryption_keys.clone();
         if let Task::Recover(choices) = &self.wish.task {
@@ -185,7 +188,7 @@ impl Order {
         let is_anew = matches!(&self.wish.task, Task::Restore(choices) if choices.anew)
             && self.wish.direction == Direction::Run;
         let unfinished = match self.key_use(&connections).await.map_err(describe)? {
-            Use::Ended(result) => return Ok(Planned::Ended(Box::new(result))),
+            Use::Ended(result) => return Ok(Planned::Ended(result)),
             Use::Unused { .. } if is_anew => Unfinished::Replace,
             Use::Unused { unfinished: Some(key) } => {
                 return Err(describe(Refusal::AnotherKey { key }.into()));

@@ -137,10 +137,9 @@ impl Runbook for RecoverCluster {
     }
 
     fn prepare(&self, direction: Direction) -> Work<'_, ()> {
-        if direction == Direction::Undo || self.shell.is_continued {
-            return std::future::ready(Ok(())).boxed();
-        }
-        self.attempt(self.shell.state.clone(), decide::create_namespace)
+        let has_begun = direction == Direction::Undo || self.shell.is_continued;
+        let create = if has_begun { decide::create_home } else { decide::create_namespace };
+        self.attempt(self.shell.state.clone(), create)
     }
 
     fn replaces(&self, found: &RecoverState) -> Result<bool, Refusal> {

@@ -85,6 +85,7 @@ impl<C> Request<C> {
             cluster: cluster.to_string(),
             store: store.clone(),
             key: None,
+            user: None,
             bundle: None,
             hub: None,
             encryption_keys: Keys::default(),
@@ -96,6 +97,12 @@ impl<C> Request<C> {
     /// Sets the options that all runbooks have.
     pub fn options(mut self, options: RunOptions) -> Self {
         self.order.wish.options = options;
+        self
+    }
+
+    /// Names who runs this, such as `USER@HOST`. A second process gets the name in its refusal.
+    pub fn user(mut self, name: impl Into<String>) -> Self {
+        self.order.user = Some(name.into());
         self
     }
 

@@ -67,6 +67,8 @@ impl RestoreInPlace {
         let found = claim(&connections).unfinished::<RestoreState>().await.map_err(describe)?;
         let found = found.map(|entry| entry.state);
         let is_continued = found.is_some();
+        let unfinished = found.as_ref().map(RestoreState::situation);
+        let describe = |fault: Fault| Stopped { unfinished, ..describe(fault) };
         let run = found.as_ref().map_or(run, |found| found.run.clone());
         let kept = found.as_ref().filter(|found| wish != Unfinished::Replace || !found.has_begun());
         let earlier = kept.map(|kept| (&*kept.backup, kept.fold.as_ref()));

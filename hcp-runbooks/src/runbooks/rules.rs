@@ -7,6 +7,7 @@ pub(crate) mod contents;
 pub(crate) mod destination;
 pub(crate) mod dns;
 pub(crate) mod fitness;
+pub(crate) mod holds;
 pub(crate) mod hosts;
 pub(crate) mod hub;
 pub(crate) mod keys;

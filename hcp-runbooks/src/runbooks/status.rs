@@ -108,6 +108,7 @@ impl RunStatus {
         self.reasons = stopped.reasons.iter().map(StatusReason::of).collect();
         let text = if self.reasons.is_empty() { causes(stopped) } else { format!("{stopped:#}") };
         text.trim_end().clone_into(&mut self.message);
+        self.message.extend(stopped.unfinished.into_iter().flat_map(|state| ["\n", state]));
     }
 
     /// Returns the same status in each turn and process, so it has no numbers of steps.

@@ -75,6 +75,16 @@ pub(crate) trait RunState: Clone + Send + Sync + 'static {
     /// Goes from the end back to the last step, because success needs a new look at the cluster.
     fn reopen(&mut self);
 
+    /// Returns the cause if this event ends a step that has not reached its goal.
+    fn why_given_up(_event: &Self::Event) -> Option<&str> {
+        None
+    }
+
+    /// Says what is down if the process ends in this state.
+    fn situation(&self) -> &'static str {
+        "the run is unfinished: the API of the cluster may be down, and its pools may be paused"
+    }
+
     /// Returns the number of finished steps.
     fn done(&self) -> usize {
         position(self.rows(), &self.step())

@@ -109,6 +109,11 @@ impl Cloud {
         [&self.world, &self.shop].map(|world| world.lock().log.clone()).concat()
     }
 
+    /// Restarts the kubelet of a node of `clusters/prod`, so that it registers again.
+    pub fn restart_kubelet(&self, node: &str) {
+        self.world.lock().registered.remove(node);
+    }
+
     /// Returns the API address of the side at which the names of `clusters/prod` point.
     #[must_use]
     pub fn named_side(&self) -> Option<Ipv4Addr> {

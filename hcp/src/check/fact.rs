@@ -62,6 +62,18 @@ pub enum Fact {
         /// All clusters.
         clusters: usize,
     },
+    /// The hosted cluster has the feature set that its `HostedCluster` asks for.
+    #[non_exhaustive]
+    FeatureSet {
+        /// The name of the set.
+        name: String,
+    },
+    /// The cluster has joined its hub, and is available there.
+    #[non_exhaustive]
+    Imported {
+        /// The name of the `ManagedCluster`.
+        name: String,
+    },
 }
 
 impl fmt::Display for Fact {
@@ -88,6 +100,10 @@ impl fmt::Display for Fact {
             }
             Self::Applied { object, applied, nodes } => {
                 format!("{object}: {applied} of {nodes} nodes have applied their profile")
+            }
+            Self::FeatureSet { name } => format!("the hosted cluster has the feature set {name}"),
+            Self::Imported { name } => {
+                format!("ManagedCluster {name} has joined, and is available")
             }
             Self::SriovReady => "the SR-IOV operator is ready".to_owned(),
             Self::Support { operator, supported, clusters } => {

@@ -4,6 +4,7 @@
 //! [`change`] in their place. The judgements are the same as for files. [`hosted`] asks the hosted
 //! cluster, and [`dashboards`] the whole management cluster.
 
+mod arrival;
 mod change;
 mod cluster;
 mod dashboards;

@@ -70,5 +70,25 @@ hcp_core::rules! {
         /// The input may lack the pools of a cluster.
         PoolsUnchecked = "pools-unchecked",
             "the input has no NodePool of this cluster, so none is checked", "add its pools, if it has any";
+        /// The hosted cluster does not have the feature set of its `HostedCluster`.
+        FeatureSetDiffers {
+            /// The set in the `HostedCluster`.
+            wanted: String,
+            /// The set in `featuregate/cluster`.
+            found: String,
+        } = "feature-set-differs",
+            "the HostedCluster asks for the feature set {wanted}, but the hosted cluster has {found}",
+            "wait for the rollout of the control plane; if none is under way, run `hcpctl status` for this cluster";
+        /// The hub has no `ManagedCluster` for this cluster.
+        NotImported = "not-imported",
+            "the hub has no ManagedCluster with the name and the id of this cluster",
+            "import the cluster into the multicluster engine; if the hub is another cluster, name that hub";
+        /// The `ManagedCluster` has not joined, or is unavailable.
+        ImportUnfinished {
+            /// The first condition that is not true.
+            condition: String,
+        } = "import-unfinished",
+            "the condition {condition} is not True",
+            "read the conditions of the ManagedCluster, and the log of its klusterlet";
     }
 }

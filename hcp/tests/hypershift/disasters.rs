@@ -105,8 +105,9 @@ pub(crate) async fn delete_cluster(management: &ManagementCluster, cloud: &Cloud
 
 /// Types the commands in the result of a recovery, and waits for three new instances.
 pub(crate) async fn replace_machines(management: &ManagementCluster, cloud: &Cloud, result: &str) {
-    for (_, command) in result.lines().filter_map(|line| line.split_once("kubectl ")) {
-        assert!(management.env().kubectl().args(command.split(' ')).status().unwrap().success());
+    let ctl = crate::ctl::Ctl::new(management.env().kubeconfig());
+    for (_, command) in result.lines().filter_map(|line| line.split_once("hcpctl ")) {
+        ctl.ends(&format!("{command} --yes"), command.contains("adopt-machine").into()).await;
     }
     until("new instances", async || cloud.log().len() >= 9).await;
     management.wait_settled().await.unwrap();

@@ -23,6 +23,7 @@ mod moments;
 mod moves;
 mod on_premises;
 mod pools;
+mod remedies;
 #[path = "../requests/mod.rs"]
 mod requests;
 mod rescue;
@@ -311,6 +312,18 @@ async fn two_clusters_are_recovered_by_one_command() {
         ("both are still ready", standby::both_are(&bed, &ctl, "ready").boxed_local()),
         ("the source is lost", standby::recover(&bed, &ctl, source).boxed_local()),
         ("a third call changes nothing", standby::repeat(&bed, &ctl).boxed_local()),
+    ])
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs HYPERSHIFT_ASSETS: cargo xtask test --only hypershift"]
+async fn remedies_that_are_followed_partly_do_no_harm() {
+    let Some(bed) = Bed::start().boxed_local().await else { return };
+    let ctl = ctl::Ctl::new(bed.management.env().kubeconfig());
+    bed.run([
+        ("half of the kubelets", remedies::half_of_the_kubelets(&bed, &ctl).boxed_local()),
+        ("a lost signer", remedies::lost_signer(&bed, &ctl).boxed_local()),
     ])
     .await;
 }

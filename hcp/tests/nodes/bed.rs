@@ -80,7 +80,10 @@ impl Bed {
             if has_succeeded {
                 return printed;
             }
-            assert!(text.contains("    kubectl "), "no command is printed");
+            assert!(
+                text.contains("    kubectl ") || text.contains("    hcpctl "),
+                "no command is printed"
+            );
         }
         unreachable!("the remedies do not help")
     }
@@ -95,6 +98,18 @@ fn obey(mut command: Command) -> (bool, String) {
         eprintln!("{line}");
         if line.trim_start().starts_with("kubectl ") && !lines.contains(&line) {
             assert!(Command::new("sh").args(["-c", &line]).status().unwrap().success());
+        }
+        if let Some(remedy) =
+            line.trim_start().strip_prefix("hcpctl ").filter(|_| !lines.contains(&line))
+        {
+            assert!(
+                Command::new(ctl::program())
+                    .args(remedy.split(' '))
+                    .arg("--yes")
+                    .status()
+                    .unwrap()
+                    .success()
+            );
         }
         lines.push(line);
     }

@@ -3,6 +3,7 @@
 use std::process::Command;
 use std::time::Duration;
 
+use hcp::permissions::Task;
 use hcp_testkit::eventually;
 use serde_json::json;
 
@@ -37,6 +38,9 @@ pub(crate) async fn repairs_and_backs_up(bed: &Bed) {
     bed.ctl.write("deploy/example/kustomization.yaml", &overlay.to_string());
     run(Command::new("kubectl").args(["apply", "-k"]).arg(directory.join("deploy/example")));
     bed.kubectl("-n hcp rollout status deployment/hcp --timeout=3m").await;
+    let mut account = kube::Config::infer().await.unwrap();
+    account.auth_info.impersonate = Some("system:serviceaccount:hcp:hcp".to_owned());
+    assert_eq!(Task::RepairEtcd.denied(&account.try_into().unwrap()).await.unwrap(), []);
     bed.has_members(3).await;
 
     let list =

@@ -10,8 +10,10 @@ mod bed;
 mod ctl;
 mod deploy;
 mod rollouts;
+mod starts;
 mod status;
 
+use std::collections::BTreeSet;
 use std::process::Command;
 use std::time::Duration;
 
@@ -102,7 +104,9 @@ async fn the_api_returns_after_two_nodes_are_gone_with_their_volumes() {
     let saved = bed.ctl.json(&saving).await;
     let id = saved["file"].as_str().unwrap().trim_end_matches(".db");
     let printed = bed.follow(&format!("{RESTORE} --backup {id}")).await;
-    assert_eq!(printed.matches(" delete pvc/").count(), 1, "{printed}");
+    let replaced: BTreeSet<_> =
+        printed.lines().filter(|line| line.contains(" replace-volume ")).collect();
+    assert_eq!(replaced.len(), 1, "{printed}");
     assert!(bed.serves("before").await && bed.serves("after").await);
 }
 

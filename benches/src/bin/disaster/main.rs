@@ -1,5 +1,5 @@
 //! `cargo xtask bench disaster`: the time from the command to the first write, for 1 GB without a
-//! quorum, on real nodes. The backup goes through the API server.
+//! quorum, on real nodes. The backup goes through the API server. Each figure is the median of three rounds.
 #![expect(clippy::print_stdout, reason = "a benchmark prints its table")]
 
 use std::error::Error;
@@ -41,24 +41,37 @@ async fn measure() -> Result {
         Box::pin(HostedEtcd::of_namespace(&nodes.client(), RealControlPlane::NAMESPACE)).await?;
     let backup = Box::pin(store.take(CLUSTER, &etcd.client()?)).await?;
 
-    lose_quorum(&nodes, &volumes).await?;
-    // This resets the peak of resident memory.
-    fs::write("/proc/self/clear_refs", "5")?;
-    let (ours, estimate) = first_write(&plane, "ours", Box::pin(restore(&nodes, &store))).await?;
-    let memory = peak_megabytes()?;
+    let mut rounds = Vec::new();
+    for round in 0..3 {
+        lose_quorum(&nodes, &volumes).await?;
+        // This resets the peak of resident memory.
+        fs::write("/proc/self/clear_refs", "5")?;
+        let (ours, estimate) =
+            first_write(&plane, &format!("ours-{round}"), Box::pin(restore(&nodes, &store)))
+                .await?;
+        let memory = peak_megabytes()?;
 
-    lose_quorum(&nodes, &volumes).await?;
-    let mut script = Command::new("bash");
-    script.args(["-c", include_str!("baseline.sh"), "baseline"]);
-    script.arg(directory.path().join(CLUSTER).join(&backup.file)).arg(RealControlPlane::ETCD_IMAGE);
-    let baseline = async {
-        if script.status().await?.success() {
-            Ok(())
-        } else {
-            Err("the baseline has failed".into())
-        }
-    };
-    let (theirs, ()) = first_write(&plane, "theirs", baseline).await?;
+        lose_quorum(&nodes, &volumes).await?;
+        let mut script = Command::new("bash");
+        script.args(["-c", include_str!("baseline.sh"), "baseline"]);
+        script
+            .arg(directory.path().join(CLUSTER).join(&backup.file))
+            .arg(RealControlPlane::ETCD_IMAGE);
+        let baseline = async {
+            if script.status().await?.success() {
+                Ok(())
+            } else {
+                Err("the baseline has failed".into())
+            }
+        };
+        let (theirs, ()) = first_write(&plane, &format!("theirs-{round}"), baseline).await?;
+        println!("round {round}: {ours:.0} s and {memory:.0} MB; the script {theirs:.0} s");
+        rounds.push([ours, theirs, estimate, memory]);
+    }
+    let [ours, theirs, estimate, memory] = std::array::from_fn(|column| {
+        rounds.sort_by(|one, other| one[column].total_cmp(&other[column]));
+        rounds[1][column]
+    });
 
     let mut report = Report::new("disaster");
     report.rows = vec![

@@ -1,13 +1,14 @@
 //! Applies one effect.
 
+use hcp_core::pause::HELD_NODES_ANNOTATION;
 use kube::ResourceExt as _;
 use serde_json::{Value, json};
 
 use super::connection::{Connection, boxed};
 use super::stop::{delete_pods, kill_servers, scale_all};
 use super::{
-    addresses, capture, copy, etcd, hosted_nodes, hub, network, pausing, preparers, remove,
-    saved_roots, script, send, trial, trial_cluster,
+    addresses, capture, copy, etcd, hosted_nodes, hub, network, pausing, placement, preparers,
+    remove, saved_roots, script, send, trial, trial_cluster,
 };
 use crate::runbooks::effect::{Effect, Outcome};
 use crate::runbooks::error::Fault;
@@ -33,6 +34,19 @@ pub(crate) async fn apply(at: Connection<'_>, effect: &Effect) -> Result<Outcome
         }
         Effect::RecreateNodes(nodes) => return boxed(|| hosted_nodes::recreate(at, nodes)).await,
         Effect::SaveNodes(nodes) => boxed(|| hosted_nodes::save(at, nodes)),
+        Effect::NoteHeldNodes(cluster, nodes) => boxed(|| {
+            patch(
+                at,
+                cluster,
+                json!({ "metadata": { "annotations": { HELD_NODES_ANNOTATION: nodes } } }),
+            )
+        }),
+        Effect::FenceNode(node) => boxed(|| placement::fence(at, node)),
+        Effect::RetainVolume(volume) => boxed(|| placement::retain(at, volume)),
+        Effect::DeleteClaim(name) => {
+            boxed(|| delete_in_plane(at, "PersistentVolumeClaim", name, None))
+        }
+        Effect::DeleteSecret(name) => boxed(|| delete_in_plane(at, "Secret", name, None)),
         Effect::SwapData(pods) => boxed(|| preparers::swap(at, pods)),
         Effect::DeletePreparers(pods) => boxed(|| delete_pods(at, pods, None)),
         Effect::KillServers(servers, pods) => boxed(|| kill_servers(at, servers, pods)),

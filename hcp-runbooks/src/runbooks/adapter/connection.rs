@@ -7,6 +7,7 @@ use hcp_core::jiff::Timestamp;
 use hcp_core::with_time_limit;
 use hcp_etcd::backup::{Backup, BackupStore};
 use hcp_etcd::kube::{HostedEtcd, LeaseLogbook};
+use hcp_etcd::{Clock as _, SystemClock};
 use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::api::core::v1::Namespace;
 use kube::api::DynamicObject;
@@ -162,6 +163,13 @@ impl Connections {
     pub(crate) fn to<'a>(&'a self, side: Side, run: &'a str) -> Connection<'a> {
         let (client, memory) = &self.sides[side.index()];
         Connection { all: self, side, run, client, namespace: &self.location.namespace, memory }
+    }
+
+    /// Begins to listen for heartbeats anew, unless this process has just looked at them.
+    pub(crate) async fn forget_old_heartbeats(&self) {
+        for (_, memory) in &self.sides {
+            memory.heartbeats.lock().await.forget_if_old(SystemClock.now());
+        }
     }
 
     /// Lets the next request to etcd find its pods and certificates anew.

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::slice::from_ref;
+use std::sync::Arc;
 
 use hcp_etcd::backup::Backup;
 use k8s_openapi::api::core::v1::Namespace;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::ResourceExt as _;
 use kube::api::{DynamicObject, Patch, PatchParams, PostParams};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::connection::Connection;
 use super::pool_status::{carry, copy_root};
@@ -18,8 +19,8 @@ use crate::runbooks::error::Fault;
 use crate::runbooks::location::JOURNAL_LEASE;
 use crate::runbooks::view::hosts::{self, ASSISTED, METAL};
 use crate::runbooks::view::machines::{COPY_PAUSE, PAUSED};
-use crate::runbooks::view::object::{HYPERSHIFT, MANAGER, ObjectId, RUN, copy};
-use crate::runbooks::view::roots::COPY_PAUSED_UNTIL;
+use crate::runbooks::view::object::{Collection, HYPERSHIFT, MANAGER, ObjectId, RUN, copy, ids};
+use crate::runbooks::view::roots::{COPY_PAUSED_UNTIL, Roots};
 use crate::runbooks::view::site::mapped;
 use crate::runbooks::view::workloads::{ETCD, STATEFUL_SET};
 
@@ -27,18 +28,39 @@ use crate::runbooks::view::workloads::{ETCD, STATEFUL_SET};
 pub(super) async fn namespaces(at: Connection<'_>) -> Result<(), Fault> {
     for name in [&at.all.location.target.namespace, at.namespace] {
         let failed = || Fault::api(format!("create namespace {name}"));
-        let mut original = at.other().namespaces().get(name).await.map_err(failed())?;
-        crate::gitops::remove_marks(&mut original.metadata);
-        let mut copy = Namespace::default();
-        copy.metadata.name = Some(name.to_owned());
-        copy.metadata.labels = original.metadata.labels;
-        copy.annotations_mut().insert(RUN.to_owned(), at.run.to_owned());
+        let copy = namespace(at, name).await.map_err(failed())?;
         match at.namespaces().create(&PostParams::default(), &copy).await {
             Err(kube::Error::Api(status)) if status.code == 409 => {}
             created => drop(created.map_err(failed())?),
         }
     }
     Ok(())
+}
+
+async fn namespace(at: Connection<'_>, name: &str) -> kube::Result<Namespace> {
+    let mut original = at.other().namespaces().get(name).await?;
+    crate::gitops::remove_marks(&mut original.metadata);
+    let mut copy = Namespace::default();
+    copy.metadata.name = Some(name.to_owned());
+    copy.metadata.labels = original.metadata.labels;
+    copy.annotations_mut().insert(RUN.to_owned(), at.run.to_owned());
+    Ok(copy)
+}
+
+/// Returns the copies that a dry run can try before the control-plane namespace exists.
+pub(super) async fn first_objects(
+    at: Connection<'_>,
+    roots: &Roots,
+) -> Result<Vec<(Arc<Collection>, Value)>, Fault> {
+    let plane = namespace(at, at.namespace)
+        .await
+        .map_err(Fault::api(format!("read namespace {}", at.namespace)))?;
+    let mut found = vec![(Collection::new("", "v1", "Namespace"), json!(plane))];
+    let roots = ids(roots.all());
+    for (id, original) in fetch(at.other(), &roots).await? {
+        found.push((id.collection.clone(), json!(paused_copy(id, &original))));
+    }
+    Ok(found)
 }
 
 pub(super) async fn lease(at: Connection<'_>) -> Result<(), Fault> {

@@ -14,8 +14,8 @@ use kube::api::{Api, ApiResource, DynamicObject, ListParams};
 use super::connection::{Connection, boxed};
 use super::objects::Objects;
 use super::{
-    addresses, copy, disks, etcd, hosted_nodes, hosts, hub, inventory, network, pausing,
-    permissions, placement, saved_roots, script, site,
+    addresses, admission, certificates, copy, disks, etcd, hosted_nodes, hosts, hub, inventory,
+    network, pausing, permissions, placement, saved_roots, script, site,
 };
 use crate::runbooks::decision::{Part, Probe, Seen, Views};
 use crate::runbooks::error::Fault;
@@ -36,6 +36,7 @@ use crate::runbooks::view::workloads::{
 };
 
 /// Reads a part. If that fails, the view says so, and `failures` keeps the error.
+#[expect(clippy::too_many_lines, reason = "one arm for each part")]
 pub(crate) async fn read(
     at: Connection<'_>,
     part: Part,
@@ -102,6 +103,11 @@ pub(crate) async fn read(
         Part::FullDisks => view.full_disks = seen!(disks::full(at)),
         Part::ManagementNodes => view.management_nodes = seen!(placement::nodes(at)),
         Part::MemberVolumes => view.member_volumes = seen!(placement::volumes(at)),
+        Part::Denials => view.denials = seen!(admission::denials(at)),
+        Part::CopyDenials => view.copy_denials = seen!(copy_denials(at)),
+        Part::HomeIsDeleted => view.home_is_deleted = seen!(home_is_deleted(at)),
+        Part::PauseObstacle => view.pause_obstacle = seen!(pausing::obstacle(at)),
+        Part::EtcdCertificates => view.etcd_certificates = seen!(certificates::view(at)),
         Part::Overdrafts => view.overdrafts = seen!(placement::overdrafts(at)),
         Part::WaitingPods => view.waiting_pods = seen!(placement::waiting_pods(at)),
         Part::KeySecrets => view.key_secrets = seen!(inventory::key_secrets(at)),
@@ -230,6 +236,21 @@ async fn namespace(at: Connection<'_>) -> Result<Option<Namespace>, Fault> {
     }))
 }
 
+async fn home_is_deleted(at: Connection<'_>) -> Result<bool, Fault> {
+    let found = Objects::new(at.client, "", "v1", "Namespace")
+        .get(&at.all.location.target.namespace)
+        .await?;
+    Ok(found.is_some_and(|found| found.metadata.deletion_timestamp.is_some()))
+}
+
+/// A dry run needs the permission to write. The standby check of a reader names this gap.
+async fn copy_denials(at: Connection<'_>) -> Result<Vec<String>, Fault> {
+    if at.all.only_reads {
+        return Ok(Vec::new());
+    }
+    admission::copy_denials(at, &roots(at.other()).await?).await
+}
+
 async fn unlabelled_planes(at: Connection<'_>) -> Result<Vec<Meta>, Fault> {
     let planes = at.in_plane(HYPERSHIFT, "HostedControlPlane");
     let mut found = planes.list().await?;
@@ -299,6 +320,9 @@ async fn claims(at: Connection<'_>) -> Result<Vec<Claim>, Fault> {
     let claims = claims.iter().map(|claim| Claim {
         name: claim.name_any(),
         is_deleted: claim.metadata.deletion_timestamp.is_some(),
+        is_exclusive: items(&claim.data["spec"]["accessModes"])
+            .iter()
+            .any(|mode| mode == "ReadWriteOncePod"),
         capacity: text(&claim.data["status"]["capacity"]["storage"]),
     });
     Ok(claims.filter(|claim| claim.name.starts_with("data-etcd-")).collect())

@@ -26,6 +26,18 @@ pub(super) async fn reconciliation(at: Connection<'_>) -> Result<Reconciliation,
     })
 }
 
+/// Returns the reason for which [`pause()`] would refuse.
+pub(super) async fn obstacle(at: Connection<'_>) -> Result<Option<String>, Fault> {
+    let observed = pause::observe(at.client, &at.all.location.target).await?;
+    let request = PauseRequest::new(owner(at)?, PausedUntil::Indefinite);
+    let pools =
+        observed.node_pools.iter().map(|pool| &pool.observed.object).filter(|pool| !pool.deleting);
+    let mut objects = std::iter::once(&observed.hosted_cluster.object).chain(pools);
+    let refusal =
+        objects.find_map(|object| pause::plan_pause(object, &request, SystemClock.now()).err());
+    Ok(refusal.map(|refusal| refusal.to_string()))
+}
+
 /// Pauses the cluster for this run. Fails with a wait until the operators have confirmed that.
 pub(super) async fn pause(at: Connection<'_>, proof: PauseProof) -> Result<Outcome, Fault> {
     let target = &at.all.location.target;

@@ -1,13 +1,15 @@
-//! Reads the nodes, volumes and quotas on which a control plane depends.
+//! The nodes, volumes and quotas on which a control plane depends.
 
 use hcp_core::list_in_pages;
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
 use kube::api::{Api, ListParams};
+use serde_json::json;
 
 use super::connection::Connection;
 use super::objects::Objects;
 use crate::runbooks::error::Fault;
+use crate::runbooks::view::object::items;
 use crate::runbooks::view::placement::{ManagementNode, MemberVolume, Overdraft, WaitingPod};
 
 pub(super) async fn nodes(at: Connection<'_>) -> Result<Vec<ManagementNode>, Fault> {
@@ -49,4 +51,17 @@ pub(super) async fn waiting_pods(at: Connection<'_>) -> Result<Vec<WaitingPod>, 
     let pods = Api::<Pod>::all(at.client.clone());
     let found = list_in_pages(&pods, &unscheduled, |pod| WaitingPod::read(&pod)).await;
     found.map_err(Fault::api("list the pending pods of all namespaces"))
+}
+
+pub(super) async fn fence(at: Connection<'_>, name: &str) -> Result<(), Fault> {
+    let nodes = Objects::new(at.client, "", "v1", "Node");
+    let node = nodes.require(name).await?;
+    let mut taints = items(&node.data["spec"]["taints"]).to_vec();
+    taints.push(json!({ "key": "node.kubernetes.io/out-of-service", "value": "nodeshutdown", "effect": "NoExecute" }));
+    nodes.update(&node, json!({ "spec": { "taints": taints } })).await
+}
+
+pub(super) async fn retain(at: Connection<'_>, volume: &str) -> Result<(), Fault> {
+    let change = json!({ "spec": { "persistentVolumeReclaimPolicy": "Retain" } });
+    Objects::new(at.client, "", "v1", "PersistentVolume").merge(volume, change).await
 }

@@ -130,11 +130,14 @@ fn without_restore(set: &DynamicObject) -> Value {
     template(&list(set, "initContainers"), &list(set, "volumes"))
 }
 
-/// The restore comes first: `reset-member` must find the restored data.
 fn with_restore(set: &DynamicObject, data: &ScriptArguments) -> Option<Value> {
-    let restore = restore_container(set, data, "")?;
+    Some(with_container(set, restore_container(set, data, "")?))
+}
+
+/// The restore comes first: `reset-member` must find the restored data.
+pub(super) fn with_container(set: &DynamicObject, restore: Value) -> Value {
     let init_containers = [vec![restore], list(set, "initContainers")].concat();
-    Some(template(&init_containers, &[list(set, "volumes"), script_volumes(RESTORE)].concat()))
+    template(&init_containers, &[list(set, "volumes"), script_volumes(RESTORE)].concat())
 }
 
 /// Returns the container that runs `restore_member.sh`, after the lines of `prologue`.

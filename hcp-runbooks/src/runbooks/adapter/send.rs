@@ -1,20 +1,22 @@
 //! Sends a backup through the API server to the pods in which `restore_member.sh` waits for it.
 
+use std::collections::BTreeMap;
 use std::io::{self, Write as _};
-use std::ops::Range;
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use futures_util::future::{join_all, try_join};
-use futures_util::{StreamExt as _, stream};
+use futures_util::future::{join, join_all, try_join};
+use futures_util::stream::BoxStream;
+use futures_util::{StreamExt as _, TryFutureExt as _, stream};
 use hcp_etcd::backup::Backup;
-use tokio::io::{AsyncRead, AsyncReadExt as _, copy, duplex, sink};
+use tokio::io::{AsyncReadExt as _, DuplexStream, copy, duplex, sink};
+use tokio::sync::mpsc;
 use tokio::task::spawn_blocking;
 
 use super::connection::Connection;
 use super::exec::{BUFFER, Container};
 use crate::runbooks::effect::Outcome;
-use crate::runbooks::error::Fault;
+use crate::runbooks::error::{Fault, RunbookError};
 use crate::runbooks::timing::POLL_INTERVAL;
 use crate::runbooks::view::object::items;
 use crate::runbooks::view::workloads::RESTORE;
@@ -28,45 +30,112 @@ const TRAILER: u64 = 32;
 /// The number of bytes that are compressed at once. Each piece starts a process in the pod.
 const PIECE: u64 = 2_000_000;
 
+/// The part of a file that a container lacks, and the form in which it can take that part.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Need {
+    from: u64,
+    is_packed: bool,
+}
+
 pub(super) async fn to_pods(
     at: Connection<'_>,
     backup: &Backup,
     pods: &[String],
 ) -> Result<Outcome, Fault> {
+    let containers: Vec<_> = pods.iter().map(|pod| Container { at, pod, name: RESTORE }).collect();
+    let questions: Vec<_> =
+        containers.iter().map(|container| need_of(*container, backup)).collect();
+    // Pods with the same need share one download and one compression.
+    let (mut groups, mut failure) = (BTreeMap::<_, Vec<_>>::new(), None);
+    for (need, container) in join_all(questions).await.into_iter().zip(containers) {
+        match need {
+            Ok(Some(need)) => groups.entry(need).or_default().push(container),
+            Ok(None) => {}
+            Err(fault) => failure = Some(fault),
+        }
+    }
     let transfers: Vec<_> =
-        pods.iter().map(|pod| to_container(Container { at, pod, name: RESTORE }, backup)).collect();
-    let sent: Vec<bool> = join_all(transfers).await.into_iter().collect::<Result<_, _>>()?;
-    Ok(if sent.contains(&true) { Outcome::Changed } else { Outcome::Unchanged })
+        groups.iter().map(|(need, group)| to_group(group, *need, backup)).collect();
+    join_all(transfers).await.into_iter().collect::<Result<(), _>>()?;
+    failure.map_or(Ok(if groups.is_empty() { Outcome::Unchanged } else { Outcome::Changed }), Err)
 }
 
-/// Sends the bytes that are missing. Returns `false` if there are none.
-///
-/// The trailer goes only after the store has verified the whole backup. So `etcdutl` accepts
-/// nothing but this backup, and the pod need not hash the file a second time.
-async fn to_container(container: Container<'_>, backup: &Backup) -> Result<bool, Fault> {
+/// Returns `None` if the container lacks no bytes.
+async fn need_of(container: Container<'_>, backup: &Backup) -> Result<Option<Need>, Fault> {
     let arrived = match container.ask(&format!("if [ -e {INBOX} ]; then wc -c <{INBOX}; fi")).await
     {
         Ok(arrived) => arrived,
-        Err(fault) => return if still_runs(container).await? { Err(fault) } else { Ok(false) },
+        Err(fault) => return if still_runs(container).await? { Err(fault) } else { Ok(None) },
     };
     let Some(arrived) = arrived.parse::<u64>().ok().filter(|arrived| *arrived < backup.size) else {
-        return Ok(false);
+        return Ok(None);
     };
     tracing::info!(target: LOG_TARGET, pod = container.pod, arrived, size = backup.size, "sending the backup");
     let body = backup.size.saturating_sub(TRAILER);
-    let arrived = arrived.min(body);
-    let (mut writer, mut reader) = duplex(BUFFER);
-    let reading = async move { Ok(container.at.all.store.copy_to(backup, &mut writer).await?) };
-    let sending = async {
-        let skipped = copy(&mut (&mut reader).take(arrived), &mut sink()).await;
-        skipped.map_err(|error| container.failed(error))?;
-        write(container, INBOX, arrived..body, &mut reader).await?;
-        let mut trailer = Vec::new();
-        let read = (&mut reader).take(TRAILER).read_to_end(&mut trailer).await;
-        read.map(|_| trailer).map_err(|error| container.failed(error))
+    let is_packed = arrived < body && !container.ask("command -v gzip || :").await?.is_empty();
+    Ok(Some(Need { from: arrived.min(body), is_packed }))
+}
+
+/// Sends the bytes that are missing. The failure of one container does not stop the others.
+///
+/// The trailer goes only after the store has verified the whole backup. So `etcdutl` accepts
+/// nothing but this backup, and the pod need not hash the file a second time.
+async fn to_group(group: &[Container<'_>], need: Need, backup: &Backup) -> Result<(), Fault> {
+    let body = backup.size.saturating_sub(TRAILER);
+    let (queues, uploads): (Vec<_>, Vec<_>) = group
+        .iter()
+        .map(|container| {
+            let (queue, mut pieces) = mpsc::channel(1);
+            let pieces = stream::poll_fn(move |context| pieces.poll_recv(context)).boxed();
+            (queue, write(*container, INBOX, need, body, pieces))
+        })
+        .unzip();
+    let (first, (mut writer, reader)) = (group[0], duplex(BUFFER));
+    let reading = async move { Ok(first.at.all.store.copy_to(backup, &mut writer).await?) };
+    let dealing = deal(reader, need, body, queues).map_err(|error| first.failed(error));
+    let (dealt, uploaded) = join(try_join(reading, dealing), join_all(uploads)).await;
+    let trailer = match dealt {
+        Ok(((), trailer)) => trailer,
+        // The store has not failed, so an upload has the cause.
+        Err(Fault::Failed(error, side)) if !matches!(*error, RunbookError::Backup(_)) => {
+            return uploaded
+                .into_iter()
+                .collect::<Result<(), _>>()
+                .and(Err(Fault::Failed(error, side)));
+        }
+        Err(fault) => return Err(fault),
     };
-    let ((), trailer) = try_join(reading, sending).await?;
-    write(container, INBOX, body..backup.size, &mut &*trailer).await.map(|()| true)
+    let mut result = Ok(());
+    for (container, upload) in group.iter().zip(uploaded) {
+        result = result.and(match upload {
+            Ok(()) => write_at(*container, INBOX, body, &trailer).await,
+            failed => failed,
+        });
+    }
+    result
+}
+
+/// Gives each open queue the needed pieces of the first `body` bytes. Returns the trailer.
+async fn deal(
+    mut input: DuplexStream,
+    need: Need,
+    body: u64,
+    queues: Vec<mpsc::Sender<Vec<u8>>>,
+) -> io::Result<Vec<u8>> {
+    copy(&mut (&mut input).take(need.from), &mut sink()).await?;
+    let mut rest = input.take(body - need.from);
+    loop {
+        let mut piece = Vec::new();
+        if (&mut rest).take(PIECE).read_to_end(&mut piece).await? == 0 {
+            return rest.into_inner().take(TRAILER).read_to_end(&mut piece).await.map(|_| piece);
+        } else if need.is_packed {
+            piece = spawn_blocking(move || gzip(&piece)).await??;
+        }
+        let sends: Vec<_> = queues.iter().map(|queue| queue.send(piece.clone())).collect();
+        if join_all(sends).await.iter().all(Result::is_err) {
+            return Err(io::ErrorKind::BrokenPipe.into());
+        }
+    }
 }
 
 /// Returns `false` if the script has just ended. The kubelet reports that a moment later.
@@ -80,7 +149,17 @@ async fn still_runs(container: Container<'_>) -> Result<bool, Fault> {
 
 /// Sends a few bytes in the same way, and drops them.
 pub(super) async fn try_out(container: Container<'_>) -> Result<(), Fault> {
-    write(container, "/dev/null", 0..5, &mut &b"trial"[..]).await
+    write_at(container, "/dev/null", 0, b"trial").await
+}
+
+async fn write_at(
+    container: Container<'_>,
+    file: &str,
+    from: u64,
+    bytes: &[u8],
+) -> Result<(), Fault> {
+    let pieces = stream::iter([bytes.to_vec()]).boxed();
+    write(container, file, Need { from, is_packed: false }, from + bytes.len() as u64, pieces).await
 }
 
 /// Writes a part of a file. Each byte has its place, so the script of a killed process does no harm
@@ -91,11 +170,10 @@ pub(super) async fn try_out(container: Container<'_>) -> Result<(), Fault> {
 async fn write(
     container: Container<'_>,
     file: &str,
-    Range { start, end }: Range<u64>,
-    input: &mut (dyn AsyncRead + Unpin + Send),
+    Need { from: start, is_packed }: Need,
+    end: u64,
+    pieces: BoxStream<'_, Vec<u8>>,
 ) -> Result<(), Fault> {
-    let is_packed =
-        end - start > TRAILER && !container.ask("command -v gzip || :").await?.is_empty();
     let unpack = if is_packed { "gzip -dc |" } else { "" };
     // The script in the pod removes the link when the file is complete.
     let script = format!(
@@ -103,15 +181,8 @@ async fn write(
 dd of={file} bs=1M seek={start} oflag=seek_bytes conv=notrunc,nocreat status=none
 ! [ "$(wc -c <{file})" -lt {end} ] || ! [ -f {file} ]"#
     );
-    let pieces = stream::try_unfold(input.take(end - start), move |mut input| async move {
-        let mut piece = Vec::new();
-        if (&mut input).take(PIECE).read_to_end(&mut piece).await? == 0 {
-            return Ok(None);
-        } else if is_packed {
-            piece = spawn_blocking(move || gzip(&piece)).await??;
-        }
-        Ok(Some(([format!("{}\n", piece.len()).into_bytes(), piece].concat(), input)))
-    });
+    let pieces =
+        pieces.map(|piece| Ok([format!("{}\n", piece.len()).into_bytes(), piece].concat()));
     container.upload(&script, pieces.chain(stream::iter([Ok(b"\n".to_vec())])).boxed()).await
 }
 

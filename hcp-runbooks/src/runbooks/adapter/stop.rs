@@ -12,7 +12,7 @@ use super::connection::Connection;
 use super::side_pod;
 use crate::runbooks::effect::Scale;
 use crate::runbooks::error::Fault;
-use crate::runbooks::view::workloads::{DEPLOYMENT, STOPPED_AT, STOPPED_REPLICAS};
+use crate::runbooks::view::workloads::{DEPLOYMENT, STOPPED_AT, STOPPED_REPLICAS, Workload};
 
 const LOG_TARGET: &str = "hcp::runbooks::adapter::stop";
 
@@ -44,7 +44,13 @@ pub(super) async fn kill_servers(
     let names: Vec<_> = running.map(|server| (server.name_any(), scaled(server, 0))).collect();
     let stops: Vec<_> =
         names.iter().map(|(name, change)| deployments.merge(name, change.clone())).collect();
-    let retired = retire_replica_sets(at, pods).await?;
+    let settled: Vec<_> = found
+        .iter()
+        .flatten()
+        .filter(|server| is_settled(server))
+        .map(DynamicObject::name_any)
+        .collect();
+    let retired = retire_replica_sets(at, pods, &settled).await?;
     // With 0, the API server would remove a pod before its process has ended.
     let killed = try_join(try_join_all(stops), delete_pods(at, pods, Some(1))).await;
     for name in retired {
@@ -57,15 +63,31 @@ pub(super) async fn kill_servers(
     killed.map(drop)
 }
 
-/// Deletes the `ReplicaSet`s of these pods, but not the pods, and returns their names.
+/// Returns `true` if a Deployment would create the `ReplicaSet` of all its pods again. During a
+/// rollout, the older set is the only record of the template that works.
+fn is_settled(deployment: &DynamicObject) -> bool {
+    let seen = Workload::read(DEPLOYMENT, deployment, &[]);
+    seen.observed_generation >= seen.generation
+        && seen.updated == seen.existing
+        && deployment.data["spec"]["paused"] != true
+}
+
+/// Deletes the `ReplicaSet`s of these pods of `settled` Deployments, but not the pods. Returns their names.
 ///
 /// Such a set learns of a scale-down later than of a deleted pod, and would replace that pod. Its
 /// Deployment creates it again, with the replicas that it has then.
-async fn retire_replica_sets(at: Connection<'_>, pods: &[String]) -> Result<Vec<String>, Fault> {
+async fn retire_replica_sets(
+    at: Connection<'_>,
+    pods: &[String],
+    settled: &[String],
+) -> Result<Vec<String>, Fault> {
     let all = at.in_plane("v1", "Pod").metas().await?;
     let running = all.into_iter().filter(|pod| !pod.is_deleted && pods.contains(&pod.id.name));
     let owners = running.flat_map(|pod| pod.owners).filter(|owner| owner.kind == "ReplicaSet");
-    let names: BTreeSet<_> = owners.map(|owner| owner.name).collect();
+    let returns = |set: &String| {
+        set.rsplit_once('-').is_some_and(|(owner, _)| settled.iter().any(|name| name == owner))
+    };
+    let names: BTreeSet<_> = owners.map(|owner| owner.name).filter(returns).collect();
     let sets = &at.in_plane("apps/v1", "ReplicaSet").api;
     let retire = |name: String| async move {
         let deleted = sets.delete(&name, &DeleteParams::orphan()).await;

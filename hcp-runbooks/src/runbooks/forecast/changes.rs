@@ -5,8 +5,8 @@ use std::sync::Arc;
 use hcp_etcd::backup::Backup;
 
 use super::{Forecast, Stops};
-use crate::runbooks::decision::{Decision, Probe, Site};
-use crate::runbooks::effect::some_of;
+use crate::runbooks::decision::{Decision, Probe, Site, if_answered};
+use crate::runbooks::effect::{every_one, some_of};
 use crate::runbooks::reason::Risk;
 use crate::runbooks::rules::fitness::health;
 use crate::runbooks::view::inventory::Inventory;
@@ -20,15 +20,21 @@ pub(super) fn check(
     backup: &Arc<Backup>,
     found: &mut Forecast,
 ) -> Decision {
+    if stops != Stops::Nothing && !has_known_origin(site, backup)? {
+        found.risks.push(Risk::OriginUnproven);
+    }
     let Some(saved) = found.checked("the objects in the backup", site.inventory(backup))? else {
         // This check needs no room on the disk.
         return site.probe(Probe::BackupIsIntact(backup.clone())).map(drop);
     };
-    let running = site.cluster()?.and_then(|cluster| cluster.history.first());
-    if let Some((saved, running)) = saved.version.as_ref().zip(running)
-        && *saved != running.version
-    {
-        let running = running.version.clone();
+    // In an upgrade, the API servers get the wanted release before the history has it.
+    let mut releases = site.cluster()?.into_iter().flat_map(|cluster| {
+        let installed = cluster.history.first().map(|newest| &newest.version);
+        installed.into_iter().chain(&cluster.wanted_version)
+    });
+    let running = releases.find(|release| Some(*release) != saved.version.as_ref());
+    if let Some((saved, running)) = saved.version.as_ref().zip(running) {
+        let running = running.clone();
         found.risks.push(Risk::ReleaseDiffers { saved: some_of([saved]), running });
     }
     if let Some(machines) = found.checked("the Machines", site.machines())? {
@@ -42,14 +48,26 @@ pub(super) fn check(
         if replaces_machines(site)? {
             site.probe(Probe::MayHoldMachines)?;
         }
-        let remedy = if site.workloads()?.serves_api() {
+        let remedy = if site.workloads()?.serves_api() && health(site)?.revision.is_some() {
             "the restore keeps them from being replaced, and creates their Nodes again; their pods restart"
         } else {
             "the restore keeps them from being replaced; afterwards, restart their kubelets"
         };
-        found.risks.push(Risk::NodesNewer { nodes: some_of(&found.newer_nodes), remedy });
+        found.risks.push(Risk::NodesNewer { nodes: every_one(&found.newer_nodes), remedy });
     }
     compare_objects(site, saved, found)
+}
+
+/// Returns `false` if only its name in the store ties a backup to a cluster that has an id.
+fn has_known_origin(site: Site<'_>, backup: &Backup) -> Decision<bool> {
+    if backup.openshift_id.is_some()
+        || site.cluster()?.is_none_or(|cluster| cluster.openshift_id.is_none())
+    {
+        return Ok(true);
+    }
+    let mut members = if_answered(site.etcd())?.into_iter().flat_map(|etcd| &etcd.members);
+    Ok(members
+        .any(|member| member.status.as_ref().is_ok_and(|own| own.cluster_id == backup.cluster_id)))
 }
 
 /// Returns `true` if a health check or the autoscaler deletes a machine whose Node is missing.
@@ -73,7 +91,7 @@ fn compare_nodes(saved: &Inventory, machines: &[CapiObject], found: &mut Forecas
     });
     found.orphaned_nodes = orphans.map(|(name, _)| name.clone()).collect();
     if !found.orphaned_nodes.is_empty() {
-        found.risks.push(Risk::NodesOrphaned { nodes: some_of(&found.orphaned_nodes) });
+        found.risks.push(Risk::NodesOrphaned { nodes: every_one(&found.orphaned_nodes) });
     }
 }
 
@@ -91,9 +109,9 @@ fn compare_objects(site: Site<'_>, saved: &Inventory, found: &mut Forecast) -> D
         return Ok(());
     }
     let gone = saved.volumes.iter().filter(|(name, _)| !live.volumes.contains(*name));
-    let claims = some_of(gone.filter_map(|(_, claim)| claim.as_ref()));
+    let claims = every_one(gone.filter_map(|(_, claim)| claim.as_ref()));
     found.risks.extend((!claims.is_empty()).then_some(Risk::VolumesGone { claims }));
-    let volumes = some_of(live.volumes.iter().filter(|name| !saved.volumes.contains_key(*name)));
+    let volumes = every_one(live.volumes.iter().filter(|name| !saved.volumes.contains_key(*name)));
     found.risks.extend((!volumes.is_empty()).then_some(Risk::VolumesForgotten { volumes }));
     let changed = saved.jobs.iter().filter(|(name, then)| live.jobs.get(*name) != Some(then));
     // OpenShift's own Jobs can be repeated.

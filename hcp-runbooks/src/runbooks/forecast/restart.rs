@@ -1,10 +1,11 @@
 //! Can all that a run stops start again?
 
 use super::{Forecast, Stops};
-use crate::runbooks::decision::{Decision, Site};
+use crate::runbooks::decision::{Decision, Site, if_answered};
 use crate::runbooks::effect::{joined, some_of};
 use crate::runbooks::reason::{Refusal, Risk, Unplaced};
 use crate::runbooks::rules::placement;
+use crate::runbooks::view::admission::Denial;
 use crate::runbooks::view::placement::Overdraft;
 use crate::runbooks::view::workloads::Workload;
 
@@ -29,6 +30,7 @@ pub(super) fn check(site: Site<'_>, stops: Stops, found: &mut Forecast) -> Decis
         }
     }
     quotas(site, is_restore, found)?;
+    templates(site, &stopped, is_restore, found)?;
     let Some(etcd) = workloads.etcd_workload().filter(|_| is_restore) else { return Ok(()) };
     if sees_nodes {
         found.checked("the nodes of etcd's volumes", site.member_volumes())?;
@@ -39,6 +41,57 @@ pub(super) fn check(site: Site<'_>, stops: Stops, found: &mut Forecast) -> Decis
         found.risks.extend((!pods.is_empty()).then_some(Risk::RoomContested { pods }));
     }
     members(site, etcd, found)
+}
+
+/// Checks that the templates have made working pods, and that admission still accepts these pods.
+fn templates(
+    site: Site<'_>,
+    stopped: &[&Workload],
+    is_restore: bool,
+    found: &mut Forecast,
+) -> Decision {
+    let workloads = site.workloads()?;
+    // The pods stay ready for a while after etcd has lost its quorum, so etcd itself is asked, too.
+    let would_harm = || -> Decision<bool> {
+        let has_quorum =
+            workloads.etcd_workload().is_some_and(|etcd| etcd.ready > etcd.replicas / 2);
+        Ok(is_restore
+            && workloads.serves_api()
+            && has_quorum
+            && if_answered(site.etcd())?.is_none_or(|etcd| etcd.health.revision.is_some()))
+    };
+    // A move refuses every rollout, and `etcd_can_restart` judges the rollout of etcd.
+    for server in workloads
+        .servers()
+        .into_iter()
+        .filter(|server| is_restore && server.has_unproven_template())
+    {
+        let name = server.name.clone();
+        if would_harm()? {
+            found.refusals.push(Refusal::WorkloadRollsOut {
+                side: site.side,
+                kind: server.kind,
+                name,
+            });
+        } else {
+            found.risks.push(Risk::TemplateUnproven { name });
+        }
+    }
+    for denial in found.checked("the admission of new pods", site.denials())?.into_iter().flatten()
+    {
+        let Denial { workload: name, answer, is_proof } = denial.clone();
+        if stopped.iter().all(|workload| workload.name != name) {
+            continue;
+        }
+        if !is_proof {
+            found.risks.push(Risk::AdmissionUnproven { name, answer });
+        } else if would_harm()? {
+            found.refusals.push(Refusal::PodsDenied { name, answer });
+        } else {
+            found.risks.push(Risk::StartDenied { side: site.side, name, answer });
+        }
+    }
+    Ok(())
 }
 
 fn members(site: Site<'_>, etcd: &Workload, found: &mut Forecast) -> Decision {

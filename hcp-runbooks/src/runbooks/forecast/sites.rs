@@ -45,6 +45,16 @@ pub(crate) fn compare_sites(sides: Sides<'_>, stops: Stops) -> Decision<Forecast
         found.risks.push(Risk::NotChecked { what: "the access to the KMS", cause });
     }
     room(sides, etcd, &mut found)?;
+    if found.checked("the namespaces of the destination", destination.home_is_deleted())?
+        == Some(&true)
+    {
+        let name = destination.location().target.namespace.clone();
+        found.refusals.push(Refusal::NamespaceTerminating { name });
+    } else if let Some(answers) =
+        found.checked("admission on the destination", destination.copy_denials())?
+    {
+        found.risks.extend(answers.iter().cloned().map(|answer| Risk::CopyDenied { answer }));
+    }
     let risk = found.checked("external DNS", dns_risk(sides, cluster))?;
     found.risks.extend(risk.flatten());
     Ok(found)
@@ -124,7 +134,7 @@ fn dns_risk(Sides { destination, .. }: Sides<'_>, cluster: &Cluster) -> Decision
         Some(_) if destination.probe(Probe::MayRestartDns)? => Some(Risk::DnsRestart),
         Some(cache) => Some(Risk::DnsStaysCached { lifetime: cache.lifetime }),
         None => matches!(destination.external_dns()?, ExternalDns::Hidden).then(|| {
-            let cause = "you must not read its Deployment on the destination".to_owned();
+            let cause = "you lack permission to read its Deployment on the destination".to_owned();
             Risk::NotChecked { what: "external DNS", cause }
         }),
     })

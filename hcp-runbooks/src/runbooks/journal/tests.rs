@@ -6,6 +6,7 @@ use tokio::sync::Notify;
 use tokio::time::sleep;
 
 use super::*;
+use crate::runbooks::adapter::connection::Connections;
 use crate::runbooks::engine::run_steps;
 use crate::runbooks::model::samples::location;
 use crate::runbooks::move_cluster::phase::Route;
@@ -80,7 +81,8 @@ async fn a_slow_step_gets_more_time_and_so_do_the_later_ones(client: &Client) {
         seen.push((progress.number, progress.reason.map(|reason| reason.id)));
     };
     let slow = |_| sleep(3 * ATTEMPT_TIMEOUT).map(|()| Ok(Event::Done)).boxed();
-    run_steps(&location(), &mut journal, slow, &mut note).await.unwrap();
+    let connections = Connections::without_store(&[client], location());
+    run_steps(&connections, &mut journal, slow, &mut note).await.unwrap();
     assert_eq!(seen, [(1, Some("slow-answers")), (1, None), (2, None), (3, None)]);
 }
 

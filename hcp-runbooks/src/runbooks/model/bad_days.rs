@@ -12,7 +12,7 @@ use super::process::{Direction, Exit, Modelled, Run, attempt};
 use super::samples::{self, MACHINES, location};
 use super::world::{DESTINATION, SOURCE, World};
 use crate::GitOps;
-use crate::runbooks::decision::{Next, Probe, Seen};
+use crate::runbooks::decision::{Next, Probe, Seen, Views};
 use crate::runbooks::forecast::warnings;
 use crate::runbooks::journal::record::{decode, encode};
 use crate::runbooks::location::Side;
@@ -21,8 +21,10 @@ use crate::runbooks::reason::{Reason, Wait};
 use crate::runbooks::recover::state::RecoverState;
 use crate::runbooks::restore::decide::left;
 use crate::runbooks::restore::state::RestoreState;
-use crate::runbooks::view::object::Object as _;
+use crate::runbooks::safe_remedy::{SafeRemedy, decide};
+use crate::runbooks::view::admission::{Asker, Denial};
 use crate::runbooks::view::placement::{CORDON, NodeState, Overdraft};
+use crate::runbooks::view::workloads::{API_SERVER, ETCD};
 
 /// Something that has happened to a cluster. Numbers are those of nodes, members or machines.
 #[derive(Clone, Copy, Debug)]
@@ -30,12 +32,18 @@ pub(super) enum Trouble {
     Rolled(usize),
     ScaledUp(usize),
     Upgraded,
-    Rotated { has_status: bool },
+    Rotated {
+        has_status: bool,
+    },
     Cordoned(usize),
     Dead(usize),
     Gone(usize),
     DiskFull(usize),
     QuotaLowered,
+    /// The old pods of the API server serve, and its new template does not work.
+    StuckRollout,
+    /// Admission denies new pods of this workload.
+    Denied(&'static str),
     ArgoCd,
     Policy,
     Autoscaler,
@@ -107,6 +115,18 @@ impl Trouble {
                     "status": { "used": { "requests.cpu": "2", "pods": "99", "secrets": "9" } } });
                 *view.overdrafts = Overdraft::all_of(&from_value(quota).unwrap());
             }
+            Self::StuckRollout => {
+                view.workload(API_SERVER).pods.iter_mut().for_each(|pod| pod.is_outdated = true);
+                world.hidden[side].has_broken_template = true;
+            }
+            Self::Denied(workload) => {
+                view.denials.extend(Denial::of(
+                    workload,
+                    Asker::Controller,
+                    403,
+                    "violates PodSecurity",
+                ));
+            }
             Self::ArgoCd => view.cluster().root.owner = Some(GitOps::ArgoCd),
             Self::Policy => world.hidden[side].removes_pauses = true,
             Self::Autoscaler => view.roots.pools[0].autoscaling_min = Some(1),
@@ -118,18 +138,43 @@ impl Trouble {
 fn follow(reason: &Reason, world: &mut World) -> bool {
     match reason.id {
         "pause-removed" => return std::mem::take(&mut world.hidden[SOURCE].removes_pauses),
-        // The person restarts the kubelets.
-        "machines-held" => world.hidden[SOURCE].data.lacks_node.fill(false),
+        "workload-rolls-out" => world.hidden[SOURCE].has_broken_template = false,
+        "pods-denied" => world.views.sites[SOURCE].denials.clear(),
+        // The person restarts only one of the kubelets before the command.
+        "machines-held" => {
+            let mut nodes = world.hidden[SOURCE].data.lacks_node.iter_mut();
+            *nodes.find(|lacks| **lacks).unwrap_or(&mut false) = false;
+            world.show_data(SOURCE);
+        }
         _ => {}
     }
     let lines = reason.details.iter().flat_map(|details| details.lines());
-    let commands: Vec<_> = lines.filter_map(|line| line.trim().strip_prefix("kubectl ")).collect();
-    for command in &commands {
-        let words: Vec<_> = command.split(' ').collect();
-        kubectl(if words[0] == "-n" { &words[2..] } else { &words }, world);
+    let mut has_acted = matches!(reason.id, "workload-rolls-out" | "pods-denied");
+    for line in lines {
+        match &line.split_whitespace().collect::<Vec<_>>()[..] {
+            ["kubectl", "-n", _, words @ ..] | ["kubectl", words @ ..] => kubectl(words, world),
+            ["hcpctl", "remedy", words @ ..] => remedy(words, world),
+            _ => continue,
+        }
+        has_acted = true;
     }
     world.run_pods_on_nodes(SOURCE);
-    !commands.is_empty()
+    has_acted
+}
+
+fn remedy(words: &[&str], world: &mut World) {
+    let remedy = match *words {
+        ["release-machines", _] => SafeRemedy::ReleaseMachines,
+        ["confirm-node-off", _, node] => SafeRemedy::ConfirmNodeOff(node.into()),
+        ["replace-volume", _, member] => SafeRemedy::ReplaceVolume(member.into()),
+        _ => unreachable!("hcpctl remedy {words:?}"),
+    };
+    let changes = decide::changes(&remedy, world.views.site(Side::Only, world.now)).unwrap();
+    let run = |views: &Views, now| {
+        let site = views.site(Side::Only, now);
+        site.apply_all(changes.clone()).and_then(|()| decide::finish(&remedy, site))
+    };
+    attempt(world, "", run, &mut |_, _| false).unwrap();
 }
 
 fn kubectl(words: &[&str], world: &mut World) {
@@ -137,10 +182,7 @@ fn kubectl(words: &[&str], world: &mut World) {
     let mut nodes = view.management_nodes.iter_mut();
     match words {
         ["uncordon", name] => nodes.find(|node| node.name == *name).unwrap().taints.clear(),
-        ["taint", "node", name, _] => {
-            nodes.find(|node| node.name == *name).unwrap().state = NodeState::Off;
-        }
-        ["patch", "pv", ..] | ["delete", "pod", _] => {}
+        ["delete", "pod", _] => {}
         ["patch", "pvc", claim, ..] => view.full_disks.retain(|member| !claim.ends_with(member)),
         ["patch", "resourcequota", ..] => view.overdrafts.clear(),
         ["patch", "hostedcluster/prod", ..] => view.cluster().root.owner = None,
@@ -149,15 +191,6 @@ fn kubectl(words: &[&str], world: &mut World) {
             assert_eq!(patch.contains("activeKey"), managed.is_some(), "{patch}");
             *managed = managed.as_ref().map(|_| ["old".to_owned()].into());
             world.views.probes[SOURCE].clear();
-        }
-        ["delete", claim, pod] => {
-            assert!(world.hidden[SOURCE].script.is_some(), "{claim} would come back empty");
-            view.member_volumes.retain(|volume| !claim.ends_with(&volume.member));
-            view.etcd_set().workload.pods.retain(|found| !pod.ends_with(&found.name));
-        }
-        ["annotate", _, names @ .., "cluster.x-k8s.io/paused-"] => {
-            let held = view.machines.iter_mut().filter(|found| names.contains(&&*found.id().name));
-            held.for_each(|machine| machine.paused_by = None);
         }
         other => unreachable!("kubectl {other:?}"),
     }
@@ -180,6 +213,11 @@ impl Day {
                 Err(exit) => self.obey(&exit, &mut world)?,
             }
         };
+        // If the API is down already, the plan only warns of a start that would fail.
+        if !run.world.serves(SOURCE) {
+            run.world.hidden[SOURCE].has_broken_template = false;
+            run.world.views.sites[SOURCE].denials.clear();
+        }
         // If nothing changes after the plan, a serving API must not be stopped in vain.
         let is_predictable = self.late.is_none() && run.world.serves(SOURCE);
         let mut effects = 0_u8;
@@ -275,7 +313,9 @@ fn ends_well<S: Modelled>(mut run: Run<S>) -> Result<(), String> {
 fn a_restore_never_makes_a_bad_day_worse() {
     let followed = assert_days(|mut world, troubles, day| {
         for _ in 0..world.rng.u8(..4) {
-            let trouble = match world.rng.u8(..8) {
+            let trouble = match world.rng.u8(..10) {
+                8 => Trouble::StuckRollout,
+                9 => Trouble::Denied([ETCD, API_SERVER][world.rng.usize(..2)]),
                 0 => Trouble::QuotaLowered,
                 1 => Trouble::DiskFull(world.rng.usize(..3)),
                 _ => Trouble::of_node(&mut world.rng),
@@ -286,15 +326,19 @@ fn a_restore_never_makes_a_bad_day_worse() {
         day.late = Some(late).filter(|_| world.rng.bool());
         troubles.extend(day.late.map(|(_, trouble)| trouble));
         let mut run = day.play::<RestoreState>(world)?;
-        run.world.settle();
-        let work = left(&run.state, run.world.views.site(Side::Only, run.world.now)).unwrap();
-        for reason in warnings(&work, &location()) {
-            day.followed.extend(follow(&reason, &mut run.world).then_some(reason.id));
+        for _ in MACHINES {
+            run.world.settle();
+            let work = left(&run.state, run.world.views.site(Side::Only, run.world.now)).unwrap();
+            for reason in warnings(&work, &location()) {
+                day.followed.extend(follow(&reason, &mut run.world).then_some(reason.id));
+            }
         }
+        assert_eq!(run.source().cluster().held_nodes, None);
         ends_well(run)
     });
     for id in "backup-key-missing cannot-start-again disk-full machines-held node-must-be-off \
-        majority-gone node-silent pause-removed pod-unplaced quota-exceeded"
+        majority-gone node-silent pause-removed pod-unplaced pods-denied quota-exceeded \
+        workload-rolls-out"
         .split(' ')
     {
         assert!(followed.contains(id), "no seed needs the remedy of {id}");

@@ -15,10 +15,12 @@ use crate::runbooks::location::Side;
 use crate::runbooks::reason::Wait;
 use crate::runbooks::view::machines::COPY_PAUSE;
 use crate::runbooks::view::object::{Meta, Namespace, Object, ObjectId};
+use crate::runbooks::view::placement::NodeState;
 use crate::runbooks::view::roots::{Availability, COPY_PAUSED_UNTIL, Root, RunPause};
 use crate::runbooks::view::workloads::{PREPARER, PodView, Preparer, RecoveryJob, Script};
 
 impl World {
+    #[expect(clippy::too_many_lines, reason = "one arm for each effect")]
     pub(super) fn apply(&mut self, side: Side, effect: &Effect, run: &str) -> Seen<Outcome> {
         let index = side.index();
         self.now += SignedDuration::from_secs(1);
@@ -40,6 +42,16 @@ impl World {
             }
             Effect::SaveNodes(names) => hidden.saved_nodes.clone_from(names),
             Effect::RecreateNodes(names) => self.recreate_nodes(index, names),
+            Effect::NoteHeldNodes(_, nodes) => view.cluster().held_nodes.clone_from(nodes),
+            Effect::FenceNode(name) => {
+                view.management_nodes.iter_mut().find(|node| node.name == *name).unwrap().state =
+                    NodeState::Off;
+            }
+            Effect::DeleteClaim(claim) => {
+                assert!(hidden.script.is_some(), "{claim} would come back empty");
+                view.member_volumes.retain(|volume| !claim.ends_with(&volume.member));
+                view.etcd_set().workload.pods.retain(|pod| !claim.ends_with(&pod.name));
+            }
             Effect::SwapData(_) => self.swap(index),
             Effect::DeletePreparers(names) => {
                 view.workloads.preparers.retain(|found| !names.contains(&found.pod.name));
@@ -111,6 +123,8 @@ impl World {
             Effect::DeleteNamespace(_) => self.delete_namespace(index),
             // Only the tests on real servers cover these effects.
             Effect::DeletePod { .. }
+            | Effect::RetainVolume(_)
+            | Effect::DeleteSecret(_)
             | Effect::ResumeRecoveryJob
             | Effect::AcceptCluster
             | Effect::SetRepairHistory(_)

@@ -36,6 +36,15 @@ const ROWS: &[Row] = &[
     ("", &[], |_| {}),
     ("", &[Cordoned(4), Dead(5)], |_| {}),
     ("cannot-start-again", &[Cordoned(1)], |_| {}),
+    ("pods-denied", &[Trouble::Denied(ETCD)], |_| {}),
+    ("", &[Trouble::Denied("kube-scheduler")], |_| {}),
+    ("admission-unproven", &[Trouble::Denied(ETCD)], |view| view.denials[0].is_proof = false),
+    ("start-denied template-unproven not-checked", &[Trouble::Denied(ETCD), Trouble::StuckRollout], |view| view.etcd.health.revision = None),
+    ("not-checked", &[], |view| view.denials = Seen::Unreachable(Failure::default())),
+    ("release-differs", &[], |view| {
+        view.inventory.version = Some(view.cluster().history[0].version.clone());
+        view.cluster().wanted_version = Some("4.22.1".into());
+    }),
     // A volume that other nodes reach follows its pod.
     ("", &[Cordoned(1)], |view| view.member_volumes[1].affinity = None),
     ("cannot-start-again", &[Cordoned(1), Gone(3), Gone(4), Gone(5)], |view| view.member_volumes[1].affinity = None),
@@ -136,4 +145,16 @@ fn a_removed_pause_names_the_managers_of_the_spec() {
     run.source().cluster().root = samples::read("HostedCluster", "prod", object);
     let reason = run.finish(Direction::Run).unwrap_err().reasons().remove(0);
     assert!(reason.problem.ends_with("are: config-policy-controller"), "{reason}");
+}
+
+#[test]
+fn a_named_backup_of_unknown_origin_is_a_warning() {
+    let Run { mut world, mut state, .. } = Run::<RestoreState>::plan(world_with(&[])).unwrap();
+    std::sync::Arc::make_mut(&mut state.backup).openshift_id = None;
+    let view = &mut world.views.sites[SOURCE];
+    view.cluster().openshift_id = Some("1".into());
+    view.etcd.members.clear();
+    let found =
+        risks(&state, Unfinished::Continue, world.views.site(Side::Only, world.now)).unwrap();
+    assert!(warnings(&found, &location()).iter().any(|reason| reason.id == "origin-unproven"));
 }

@@ -13,6 +13,7 @@ use crate::runbooks::restore::table::Step::{
     self, AddScript, AllowRepairs, End, ForbidRepairs, Pause, Prepare, RemoveScript, StartEtcd,
     StopEtcd, StopServers, Swap, Unpause,
 };
+use crate::runbooks::restore::table::Way;
 use crate::runbooks::view::etcd::{Member, MemberStatus};
 use crate::runbooks::view::workloads::{API_SERVER, Disk, ETCD, RecoveryJob, Script};
 
@@ -63,6 +64,11 @@ const OBSTACLES: &[(&str, Change)] = &[
     ("foreign-backup", |run| run.source().backups[0].cluster = "clusters/other".into()),
     ("no-replicas", |run| run.source().workload(API_SERVER).replicas = 0),
     ("no-replicas", |run| run.source().workload(ETCD).replicas = 0),
+    ("cannot-pause", |run| *run.source().pause_obstacle = Some("a person holds the pause".into())),
+    ("etcd-signer-replaced", |run| run.source().etcd_certificates.have_lost_signer = true),
+    ("workload-rolls-out", |run| run.source().workload(API_SERVER).updated = 0),
+    // A pod with the new template is ready.
+    ("", |run| run.source().workload(API_SERVER).updated = 1),
     ("etcd-scaled", |run| run.source().workload(ETCD).replicas = 2),
     ("workload-rolls-out", |run| run.source().workload(ETCD).updated = 1),
     ("", |run| [run.source().workload(ETCD).updated, run.source().workload(ETCD).ready] = [1, 1]),
@@ -192,6 +198,7 @@ fn the_ban_of_a_person_on_repairs_outlasts_the_run() {
 const DETOURS: &[(Step, Option<&str>, Change)] = &[
     (Prepare, None, |_| {}),
     (Prepare, Some("the trial is left out"), |run| *run.source().skips_trial = true),
+    (Prepare, Some("ReadWriteOncePod"), |run| run.source().claims[0].is_exclusive = true),
     (Prepare, Some("pods/exec"), |run| drop(run.source().disks.pop())),
     (Prepare, Some("hcp-prepare-etcd-0 has failed: no space"), |run| {
         run.step(&mut |_, _, _| false).unwrap();
@@ -232,4 +239,27 @@ fn members_that_lose_their_volumes_after_the_swap_get_the_backup_again() {
     run.finish(RUN).unwrap();
     assert!(run.world.hidden[SOURCE].data.revision >= run.state.revision);
     assert_eq!(run.state.detour.as_deref(), Some("a member has lost its new data"));
+}
+
+#[test]
+fn the_data_are_prepared_beside_members_that_crash_on_working_nodes() {
+    for (has_run, expected) in [(true, Way::Prepared), (false, Way::Script)] {
+        let mut world = World::new();
+        world.add_nodes(SOURCE);
+        let etcd = world.views.sites[SOURCE].workload(ETCD);
+        etcd.ready = 0;
+        etcd.pods.iter_mut().for_each(|pod| (pod.is_ready, pod.has_run) = (false, has_run));
+        world.show_data(SOURCE);
+        assert_eq!(Restore::plan(world).unwrap().state.way, expected);
+    }
+}
+
+#[test]
+fn a_node_that_joins_after_the_plan_is_saved() {
+    let mut run = Restore::at(StopServers);
+    let now = run.world.now;
+    run.source().machines.iter_mut().for_each(|machine| machine.node_changed = Some(now));
+    run.world.store[0].1.lacks_node[0] = true;
+    run.finish(RUN).unwrap();
+    assert_eq!(run.state.check_end(&run.world), Ok(()));
 }

@@ -8,7 +8,7 @@ use super::world::World;
 use crate::runbooks::decision::SiteView;
 use crate::runbooks::view::etcd::{Member, MemberStatus};
 use crate::runbooks::view::placement::{ManagementNode, MemberVolume, NodeState};
-use crate::runbooks::view::workloads::{Claim, PodView, Script, Workload};
+use crate::runbooks::view::workloads::{API_SERVER, Claim, PodView, Script, Workload};
 
 const HOST: &str = "kubernetes.io/hostname";
 
@@ -28,13 +28,19 @@ impl World {
     }
 
     pub(super) fn run_pods_on_nodes(&mut self, side: usize) {
-        let SiteView { workloads, management_nodes, overdrafts, .. } = &mut self.views.sites[side];
+        let SiteView { workloads, management_nodes, overdrafts, denials, .. } =
+            &mut self.views.sites[side];
         for workload in &mut workloads.others {
-            keep_replicas(workload, management_nodes, overdrafts.is_empty(), self.now);
+            let is_admitted = overdrafts.is_empty()
+                && denials.iter().all(|denial| denial.workload != workload.name);
+            keep_replicas(workload, management_nodes, is_admitted, self.now);
+            let is_broken = self.hidden[side].has_broken_template && workload.name == API_SERVER;
             for pod in &mut workload.pods {
                 let mut usable = management_nodes.iter().filter(|node| takes_pods(node)).cycle();
                 bind(pod, usable.nth(ordinal(pod)));
-                pod.is_ready = state_of(pod, management_nodes) == Some(NodeState::Ready);
+                pod.is_outdated &= is_broken;
+                pod.is_ready = state_of(pod, management_nodes) == Some(NodeState::Ready)
+                    && (pod.is_outdated || !is_broken);
             }
             count(workload);
         }
@@ -45,11 +51,20 @@ impl World {
     }
 
     fn place_members(&mut self, side: usize) {
-        let SiteView { workloads, management_nodes, member_volumes, claims, overdrafts, .. } =
-            &mut self.views.sites[side];
+        let SiteView {
+            workloads,
+            management_nodes,
+            member_volumes,
+            claims,
+            overdrafts,
+            denials,
+            ..
+        } = &mut self.views.sites[side];
         let etcd = &mut workloads.etcd.as_mut().unwrap().workload;
         etcd.demands.spread = vec![HOST.to_owned()];
-        keep_replicas(etcd, management_nodes, overdrafts.is_empty(), self.now);
+        let is_admitted =
+            overdrafts.is_empty() && denials.iter().all(|denial| denial.workload != etcd.name);
+        keep_replicas(etcd, management_nodes, is_admitted, self.now);
         for pod in &mut etcd.pods {
             let mut usable = management_nodes.iter().filter(|node| takes_pods(node));
             // A volume has the name of its node.
@@ -67,7 +82,7 @@ impl World {
         let claim = |volume: &MemberVolume| Claim {
             name: format!("data-{}", volume.member),
             capacity: Some("8Gi".to_owned()),
-            is_deleted: false,
+            ..Claim::default()
         };
         **claims = member_volumes.iter().map(claim).collect();
     }
@@ -117,7 +132,7 @@ impl World {
 fn keep_replicas(
     workload: &mut Workload,
     nodes: &[ManagementNode],
-    has_quota: bool,
+    is_admitted: bool,
     now: Timestamp,
 ) {
     let replicas = usize::try_from(workload.replicas).unwrap();
@@ -131,7 +146,7 @@ fn keep_replicas(
             _ => pod.deleted.is_none(),
         }
     });
-    for number in (0..replicas).filter(|_| has_quota) {
+    for number in (0..replicas).filter(|_| is_admitted) {
         let name = format!("{}-{number}", workload.name);
         if workload.pod(&name).is_none() {
             workload.pods.push(PodView { name, created: Some(now), ..PodView::default() });
@@ -150,6 +165,7 @@ fn bind(pod: &mut PodView, node: Option<&ManagementNode>) {
 fn count(workload: &mut Workload) {
     workload.observed_generation = workload.generation;
     [workload.existing, workload.updated] = [workload.pods.len().try_into().unwrap(); 2];
+    workload.updated -= workload.pods.iter().map(|pod| i32::from(pod.is_outdated)).sum::<i32>();
     workload.ready = workload.pods.iter().map(|pod| i32::from(pod.is_ready)).sum();
 }
 

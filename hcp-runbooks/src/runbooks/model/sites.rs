@@ -30,6 +30,8 @@ type Row = (&'static str, &'static str, fn(&mut World));
 #[rustfmt::skip]
 const ROWS: &[Row] = &[
     ("", "", |_| {}),
+    ("namespace-terminating", "namespace-terminating", |world| *world.views.sites[DESTINATION].home_is_deleted = true),
+    ("copy-denied", "copy-denied", |world| world.views.sites[DESTINATION].copy_denials.push("no".into())),
     ("not-checked", "not-checked", |world| {
         flags(world, ["", &format!("{BUCKET}=old")]);
         source(world).record.operator = None;

@@ -54,6 +54,7 @@ pub(crate) struct Data {
 
 /// The part of a side that no view shows.
 #[derive(Clone, Default)]
+#[cfg_attr(test, expect(clippy::struct_excessive_bools, reason = "independent facts"))]
 pub(crate) struct Hidden {
     pub(crate) data: Data,
     /// The directories `data.before-…`.
@@ -73,6 +74,9 @@ pub(crate) struct Hidden {
     pub(crate) removes_pauses: bool,
     /// `true` while external DNS has the records of the other side in its cache.
     pub(crate) has_stale_zone: bool,
+    /// `true` while new pods of the API server never become ready.
+    #[cfg(test)]
+    pub(crate) has_broken_template: bool,
     /// The number of restores that each member's volume has got.
     #[cfg(test)]
     pub(crate) restores: [usize; 3],

@@ -38,16 +38,13 @@ impl Unplaced {
         }
     }
 
-    /// Returns the commands of the remedy. Those for a lost volume are safe only while the pods
-    /// have the restore script: otherwise, two empty members could start an empty cluster.
-    pub(crate) fn commands(&self, namespace: &str) -> Vec<String> {
-        let retain = r#"'{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'"#;
+    /// Returns the commands of the remedy.
+    pub(crate) fn commands(&self, cluster: impl fmt::Display) -> Vec<String> {
         match self {
             Self::Cordoned { node } => vec![format!("kubectl uncordon {node}")],
-            Self::VolumeLost { member, volume } => vec![
-                format!("kubectl patch pv {volume} -p {retain}"),
-                format!("kubectl -n {namespace} delete pvc/data-{member} pod/{member}"),
-            ],
+            Self::VolumeLost { member, .. } => {
+                vec![format!("hcpctl remedy replace-volume {cluster} {member}")]
+            }
             _ => Vec::new(),
         }
     }
@@ -67,6 +64,6 @@ impl fmt::Display for Unplaced {
 }
 
 /// Returns the command that confirms that a node is off. Kubernetes then removes its pods.
-pub(super) fn fence(node: &str) -> [String; 1] {
-    [format!("kubectl taint node {node} node.kubernetes.io/out-of-service=nodeshutdown:NoExecute")]
+pub(super) fn fence(cluster: impl fmt::Display, node: &str) -> [String; 1] {
+    [format!("hcpctl remedy confirm-node-off {cluster} {node}")]
 }

@@ -9,7 +9,7 @@ use crate::GitOps;
 use crate::NextAction::{
     self, AbandonUndo, CleanUp, DeliverThroughApiServer, ExpectNodes, GiveHub, GiveStoreCa,
     GiveUpDestination, LeaveSilentNodes, MoveAddressesByHand, NameBackup, NameRecoveredRelease,
-    NameSite, RestoreAnew, SkipTrial, SupplyKey, Undo, Wait,
+    NameSite, RestoreAnew, SkipTrial, SupplyKey, Undo, Unpause, Wait,
 };
 use crate::runbooks::location::Side;
 
@@ -121,8 +121,8 @@ reasons! {
     // Workloads and etcd
     Permissions { side: Side, denied: String, namespaces: String } = "permissions" {
         place: "RBAC on the {side}",
-        problem: "permissions are missing on the {side}: you must not {denied}",
-        remedy: "ask for them in {namespaces}",
+        problem: "on the {side}, you lack permission to {denied}",
+        remedy: "ask for these permissions in {namespaces}",
     }
     VolatileVolumes { side: Side, name: String } = "volatile-volumes" {
         place: "StatefulSet {namespace}/{name} on the {side}",
@@ -133,7 +133,9 @@ reasons! {
         place: "{kind} {namespace}/{name} on the {side}",
         problem: "{kind} {namespace}/{name} is being rolled out, and might not start again after a \
             stop",
-        remedy: "wait for the end, or take the change back",
+        remedy: "wait until the rollout has finished; if the rollout is stuck, revert the change that \
+            started it: in the HostedCluster, or else with: kubectl -n {namespace} rollout undo \
+            {kind}/{name}",
         next: [Wait],
     }
     EtcdScaled { side: Side, replicas: i32, members: i32 } = "etcd-scaled" {
@@ -159,7 +161,7 @@ reasons! {
     EtcdUnreachable { side: Side, error: String } = "etcd-unreachable" {
         place: "StatefulSet {namespace}/etcd on the {side}",
         problem: "pods of etcd in {namespace} are ready, but none answers this program: {error}",
-        remedy: "repair the way to the members",
+        remedy: "restore network access from this program to etcd",
     }
     DataLost { side: Side, remedy: Remedy } = "data-lost" {
         place: "StatefulSet {namespace}/etcd on the {side}",
@@ -169,7 +171,7 @@ reasons! {
     }
     EtcdUnfit { side: Side, problem: String, remedy: Remedy } = "etcd-unfit" {
         place: "StatefulSet {namespace}/etcd on the {side}",
-        problem: "etcd on the {side} cannot carry the API ({problem})",
+        problem: "etcd on the {side} is too unhealthy for the API ({problem})",
         remedy: "repair etcd on the {side} first, or {remedy}",
         next: remedy.actions(),
     }
@@ -213,13 +215,48 @@ reasons! {
         place: "Node {node} on the {side}",
         problem: "node {node} does not answer, so its pods cannot be stopped: {pods}",
         remedy: "bring it back; or make sure that it is switched off, and confirm that",
-        commands: fence(node),
+        commands: fence(cluster, node),
     }
     CannotStartAgain { name: String, cause: Unplaced, remedy: &'static str } = "cannot-start-again" {
         place: "{namespace}/{name}",
         problem: "{name} could not start after a stop, because {cause}",
         remedy: "{remedy}",
-        commands: cause.commands(namespace),
+        commands: cause.commands(cluster),
+    }
+    PodsDenied { name: String, answer: String } = "pods-denied" {
+        place: "{namespace}/{name}",
+        problem: "{name} could not start after a stop, because the API server denies its pods: {answer}",
+        remedy: "exempt namespace {namespace} from that policy, or repair the webhook",
+    }
+    CannotPause { cause: String } = "cannot-pause" {
+        place: "HostedCluster {cluster}",
+        problem: "the restore cannot pause the cluster: {cause}",
+        remedy: "a restore sets its own pause, so end the other pause just before you repeat the restore",
+        next: [Unpause],
+    }
+    SignerReplaced = "etcd-signer-replaced" {
+        place: "Secret {namespace}/etcd-signer",
+        problem: "the CA in ConfigMap {namespace}/etcd-ca has not signed the certificates of etcd, \
+            so a member that restarts cannot join",
+        remedy: "renew the certificates, which restarts all members; you may need no restore then",
+        commands: [format!("hcpctl remedy renew-etcd-certificates {cluster}")],
+    }
+    // The condition under which a remedy is safe does not hold.
+    RemedyUnsafe { cause: String } = "remedy-unsafe" {
+        place: "HostedCluster {cluster}",
+        problem: "this remedy does not apply now: {cause}",
+        remedy: "check the arguments and the context, or repeat the command that printed the remedy",
+    }
+    NamespaceTerminating { name: String } = "namespace-terminating" {
+        place: "Namespace {name} on the destination",
+        problem: "namespace {name} on the destination is terminating, so it accepts no objects",
+        remedy: "wait until the namespace is gone; its conditions name what blocks the deletion",
+        next: [Wait],
+    }
+    SiteIsSource = "site-is-source" {
+        place: "the management cluster",
+        problem: "the backups come from this very management cluster, so no standby site was checked",
+        remedy: "use the context of the standby site",
     }
     QuotaExceeded { quota: String, resource: String, used: String, hard: String } = "quota-exceeded" {
         place: "ResourceQuota {namespace}/{quota}",
@@ -254,7 +291,7 @@ reasons! {
     SameSides = "same-sides" {
         place: "the two clients",
         problem: "the source and the destination are the same management cluster",
-        remedy: "check the two clients",
+        remedy: "check both contexts",
     }
     OtherSides = "other-sides" {
         place: "the two clients",
@@ -714,7 +751,7 @@ reasons! {
         place: "the store",
         problem: "etcd has gone back to the data of {older}, as after an undo; the newest backup, \
             {newest}, has other data",
-        remedy: "name the right one",
+        remedy: "choose a backup by id",
         next: [NameBackup],
     }
     BackupKeyMissing { key: String, remedy: &'static str, patch: Option<String> } = "backup-key-missing" {

@@ -7,6 +7,7 @@ use super::remedy::RESTART_DNS;
 use super::text::reasons;
 use crate::GitOps;
 use crate::NextAction::{MapImage, RepairEtcd, SkipDnsRestart, StopGracefully};
+use crate::runbooks::location::Side;
 
 reasons! {
     /// A consequence that a person must know of. It does not stop the run.
@@ -17,6 +18,36 @@ reasons! {
         problem: "no running node reaches the volumes of {members}, so the start of etcd will wait",
         remedy: "bring a node back, or follow the commands that this step prints; delete no claim \
             before",
+    }
+    StartDenied { side: Side, name: String, answer: String } = "start-denied" {
+        place: "{namespace}/{name} on the {side}",
+        problem: "once stopped, {name} cannot start on the {side}, because the API server denies its \
+            pods: {answer}",
+        remedy: "exempt namespace {namespace} from that policy, or repair the webhook",
+    }
+    TemplateUnproven { name: String } = "template-unproven" {
+        place: "Deployment {namespace}/{name}",
+        problem: "{name} is being rolled out, and no pod with the new template is ready yet",
+        remedy: "if the new pods do not start, run `kubectl -n {namespace} rollout undo \
+            deployment/{name}` while the restore waits",
+    }
+    CopyDenied { answer: String } = "copy-denied" {
+        place: "the destination",
+        problem: "the destination denies a dry run of the cluster's objects: {answer}",
+        remedy: "change that policy on the destination, unless it only asks for Secrets that the run copies",
+    }
+    OriginUnproven = "origin-unproven" {
+        place: "the store",
+        problem: "the backup has no OpenShift id, and is not from the etcd that runs now, so it may be \
+            from another cluster with the name {cluster}",
+        remedy: "look at its Nodes and namespaces first, with `hcpctl backup get`",
+    }
+    AdmissionUnproven { name: String, answer: String } = "admission-unproven" {
+        place: "{namespace}/{name}",
+        problem: "the dry run of a pod of {name} has failed, but its controller may get another \
+            answer: {answer}",
+        remedy: "check whether this applies to controllers; or plan as a user who may impersonate the \
+            service accounts of kube-system",
     }
     TooFewNodes { found: usize, members: usize } = "too-few-nodes" {
         place: "the nodes of the destination",
@@ -80,14 +111,11 @@ reasons! {
         problem: "disks that are newer than the backup lose their PersistentVolumes: {volumes}",
         remedy: "take a backup first, from which you can read these objects",
     }
-    MachinesHeld { nodes: String, machines: Vec<String> } = "machines-held" {
+    MachinesHeld { nodes: String } = "machines-held" {
         place: "the Machines in {namespace}",
         problem: "the Nodes {nodes} are not known to be ready, so their Machines stay paused",
-        remedy: "restart their kubelets; when these Nodes are ready, release the Machines",
-        commands: [format!(
-            "kubectl -n {namespace} annotate machines.cluster.x-k8s.io {} cluster.x-k8s.io/paused-",
-            machines.join(" ")
-        )],
+        remedy: "restart their kubelets, and run this command; it releases only Machines whose Node is ready",
+        commands: [format!("hcpctl remedy release-machines {cluster}")],
     }
     NodesAbsent { nodes: String } = "nodes-absent" {
         place: "the hosted cluster {cluster}",
@@ -128,7 +156,7 @@ reasons! {
     KeyRotates = "key-rotates" {
         place: "HostedCluster {cluster}",
         problem: "the encryption key is being rotated, and the operator drops the old one at the end",
-        remedy: "if the API serves, wait for that end",
+        remedy: "if the API serves, wait for the end of the key rotation",
     }
     JobsRepeat { jobs: String } = "jobs-repeat" {
         place: "the hosted cluster {cluster}",

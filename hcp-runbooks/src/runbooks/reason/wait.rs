@@ -8,6 +8,7 @@ use crate::NextAction::{
     RestoreAnew, SkipNetworkRestart,
 };
 use crate::runbooks::location::Side;
+use crate::runbooks::view::workloads::{ETCD, PREPARER, RECOVERY_JOB};
 
 reasons! {
     /// The part of a step's goal that is missing.
@@ -119,13 +120,13 @@ reasons! {
         place: "Node {node} on the {side}",
         problem: "node {node} does not answer, so its pods do not end: {pods}",
         remedy: "bring it back; or make sure that it is switched off, and confirm that",
-        commands: fence(node),
+        commands: fence(cluster, node),
     }
     PodUnplaced { name: String, cause: Unplaced, remedy: &'static str } = "pod-unplaced" {
         place: "{namespace}/{name}",
         problem: "{name} cannot start, because {cause}",
         remedy: "{remedy}",
-        commands: cause.commands(namespace),
+        commands: cause.commands(cluster),
     }
     MajorityGone { members: String } = "majority-gone" {
         place: "StatefulSet {namespace}/etcd",
@@ -153,6 +154,15 @@ reasons! {
     ScriptRuns { side: Side, problems: String } = "script-runs" {
         place: "StatefulSet {namespace}/etcd on the {side}",
         problem: "hcp-restore has not ended{problems}",
+    }
+    StepGivenUp { cause: String } = "step-given-up" {
+        place: "StatefulSet {namespace}/etcd",
+        problem: "given up, because {cause}; the pods of etcd will unpack the backup themselves",
+    }
+    CertificatesMissing = "certificates-missing" {
+        place: "the Secrets in {namespace}",
+        problem: "the control-plane operator has not issued the new certificates of etcd yet",
+        remedy: "if this lasts, read the log of that operator",
     }
     BackupUnpacks { pods: String } = "backup-unpacks" {
         place: "Namespace {namespace}",
@@ -313,5 +323,35 @@ reasons! {
         problem: "Machine {machine} has no node with a heartbeat yet",
         remedy: "if this lasts, look at its conditions; if its instance has died, delete the \
                  Machine",
+    }
+}
+
+impl Wait {
+    /// Returns the side and the name of the workload whose Events may explain the wait. An empty
+    /// name stands for the whole control plane.
+    pub(crate) fn workload(&self) -> Option<(Side, &str)> {
+        Some(match self {
+            Self::PodsNotReady { side, name, .. } | Self::DeploymentDown { side, name } => {
+                (*side, name)
+            }
+            Self::PodsOutdated { side }
+            | Self::PodsMissing { side, .. }
+            | Self::ScriptRuns { side, .. }
+            | Self::MemberSilent { side, .. }
+            | Self::EtcdDown { side, .. }
+            | Self::MembersUnhealthy { side, .. } => (*side, ETCD),
+            Self::PodsMustEnd { side, .. }
+            | Self::PodsDoNotEnd { side, .. }
+            | Self::ClusterUnavailable { side, .. } => (*side, ""),
+            Self::RecoveryJobRuns { side } => (*side, RECOVERY_JOB),
+            Self::PauseUnconfirmed { side, .. } | Self::UnpauseUnconfirmed { side, .. } => {
+                (*side, "control-plane-operator")
+            }
+            Self::BackupUnpacks { .. } => (Side::Only, PREPARER),
+            Self::PodUnplaced { name, .. } => (Side::Only, name),
+            Self::HeartbeatMissing { side, machine } => (*side, machine),
+            Self::MachineUnadopted { machine } => (Side::Destination, machine),
+            _ => return None,
+        })
     }
 }

@@ -10,12 +10,9 @@ use crate::runbooks::decision::{Decision, refuse, wait};
 use crate::runbooks::effect::{Effect, joined};
 use crate::runbooks::reason::{Refusal, Wait};
 use crate::runbooks::rules;
-use crate::runbooks::rules::machines::{is_held, set_pause};
+use crate::runbooks::rules::machines::{is_held, listen, set_pause, with_parts};
 use crate::runbooks::view::machines::CapiObject;
 use crate::runbooks::view::object::Object as _;
-
-/// The seconds in which a kubelet that reaches the API has renewed its Lease twice.
-const LISTENING_SECONDS: i64 = 25;
 
 /// Returns the nodes that report, once none is missing or the caller goes on without them.
 pub(super) fn await_nodes(look: Look<'_>) -> Decision<BTreeSet<String>> {
@@ -30,13 +27,7 @@ pub(super) fn await_nodes(look: Look<'_>) -> Decision<BTreeSet<String>> {
     if !machines.is_empty() && look.silent_nodes == SilentNodes::Await {
         return refuse(Refusal::MachinesGone { machines });
     }
-    let live = destination.live_nodes()?;
-    if destination
-        .listening_since()?
-        .is_none_or(|since| destination.now.duration_since(since).as_secs() < LISTENING_SECONDS)
-    {
-        return wait(Wait::Listening);
-    }
+    let live = listen(destination)?;
     rules::dns::refresh(destination, look.archive, look.silent_nodes == SilentNodes::Await)?;
     if look.silent_nodes == SilentNodes::Await {
         all_report(look, live)?;
@@ -135,6 +126,7 @@ pub(crate) fn report(look: Look<'_>) -> Decision<Recovered> {
         .iter()
         .filter(|pool| pool.root.is_paused_by_other(&look.state.run, look.destination.now));
     Ok(Recovered {
+        cluster: look.destination.location().target.to_string(),
         namespace: look.destination.location().namespace.clone(),
         nodes: look.nodes()?,
         adopted,
@@ -165,15 +157,4 @@ fn silent_machines<'a>(look: Look<'a>, live: &BTreeSet<String>) -> Decision<Vec<
 
 fn is_silent(object: &CapiObject, live: &BTreeSet<String>) -> bool {
     object.is_machine() && object.node.as_ref().is_none_or(|node| !live.contains(node))
-}
-
-/// Returns a `Machine`, and the objects that it owns, such as its `AWSMachine`.
-fn with_parts<'a>(
-    machine: &'a CapiObject,
-    all: &'a [CapiObject],
-) -> impl Iterator<Item = &'a CapiObject> {
-    let parts = all
-        .iter()
-        .filter(|part| part.meta.owners.iter().any(|owner| owner.uid == machine.id().uid));
-    std::iter::once(machine).chain(parts)
 }

@@ -150,8 +150,16 @@ fn works(look: Look<'_>) -> Decision {
 pub(crate) fn create_namespace(look: Look<'_>) -> Decision {
     match look.destination.namespace()? {
         None => look.destination.enforce(&Effect::CreateNamespaces),
-        Some(found) => refuse_each(
-            (found.run.as_ref() != Some(&look.state.run)).then_some(Refusal::NamespaceTaken),
-        ),
+        Some(found) if found.run.as_ref() == Some(&look.state.run) => create_home(look),
+        Some(_) => refuse(Refusal::NamespaceTaken),
     }
+}
+
+/// Creates the namespace of the roots again, if somebody has deleted it since the start of the run.
+pub(crate) fn create_home(Look { destination, .. }: Look<'_>) -> Decision {
+    let name = destination.location().target.namespace.clone();
+    if destination.probe(Probe::HasNamespace(name))? {
+        return Ok(());
+    }
+    destination.apply(Effect::CreateNamespaces)
 }

@@ -9,7 +9,7 @@ use super::look::Look;
 use super::report::Nodes;
 use super::state::RecoverState;
 use crate::runbooks::decision::{Decision, Site, all_of, if_answered, refuse, refuse_each};
-use crate::runbooks::effect::{joined, some_of};
+use crate::runbooks::effect::{every_one, joined};
 use crate::runbooks::forecast::{Forecast, Stops, compare_sites, forecast};
 use crate::runbooks::notice::{self, Notice};
 use crate::runbooks::reason::{Refusal, Risk};
@@ -20,7 +20,8 @@ use crate::runbooks::view::addresses::Addresses;
 use crate::runbooks::view::object::Object;
 
 /// The risks with which a recovery begins, but does not end well without a person.
-pub(crate) const NEEDS_HELP: [&str; 7] = [
+pub(crate) const NEEDS_HELP: [&str; 8] = [
+    "copy-denied",
     "endpoint-stays",
     "machines-outdated",
     "manual-work",
@@ -141,7 +142,7 @@ fn outdated_machines(look: Look<'_>) -> Decision<Option<Risk>> {
         machine.is_machine()
             && !node.is_some_and(|node| node.is_healthy_for(machine.provider_id.as_ref()))
     });
-    let machines = some_of(silent.map(Object::id));
+    let machines = every_one(silent.map(Object::id));
     Ok((!machines.is_empty()).then_some(Risk::MachinesOutdated { machines }))
 }
 

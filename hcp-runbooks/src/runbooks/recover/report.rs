@@ -26,6 +26,9 @@ pub enum Nodes {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Recovered {
+    /// The cluster, as `NAMESPACE/NAME`. Empty in a result that release 0.1.2 or older has recorded.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub cluster: String,
     /// The control-plane namespace.
     pub namespace: String,
     /// The fate of the nodes.
@@ -88,6 +91,7 @@ impl fmt::Display for Nodes {
 impl fmt::Display for Recovered {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let namespace = &self.namespace;
+        let cluster = if self.cluster.is_empty() { "NAMESPACE/NAME" } else { &self.cluster };
         if self.has_no_node() {
             writeln!(f, "No node has reported, so the cluster runs no workload yet.")?;
         }
@@ -96,7 +100,7 @@ impl fmt::Display for Recovered {
             "The control plane runs in {namespace}. Adopted nodes: {}.",
             self.adopted.len()
         )?;
-        for SilentMachine { name, provider_id, objects } in &self.silent {
+        for SilentMachine { name, provider_id, .. } in &self.silent {
             writeln!(
                 f,
                 "Machine {name} ({}) stays paused: its node has not reported, or its Agent is missing.",
@@ -104,12 +108,11 @@ impl fmt::Display for Recovered {
             )?;
             writeln!(
                 f,
-                "  If its instance is gone, first:  kubectl -n {namespace} delete --wait=false machines.cluster.x-k8s.io/{name}"
+                "  When its node is back:    hcpctl remedy adopt-machine {cluster} {name}"
             )?;
             writeln!(
                 f,
-                "  Then, or when its node is back:  kubectl -n {namespace} annotate {} cluster.x-k8s.io/paused-",
-                objects.join(" ")
+                "  If its instance is gone:  hcpctl remedy replace-machine {cluster} {name}"
             )?;
         }
         for node in &self.without_machine {

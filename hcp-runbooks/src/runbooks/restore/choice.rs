@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use hcp_etcd::backup::Backup;
 
-use crate::runbooks::decision::{Decision, Probe, Site, all_of, refuse};
+use crate::runbooks::decision::{Decision, Probe, Site, all_of, if_answered, refuse};
 use crate::runbooks::forecast::{Stops, allows_stop};
 use crate::runbooks::reason::Refusal;
 use crate::runbooks::rules::fitness::members_are_reachable;
@@ -12,6 +12,9 @@ use crate::runbooks::rules::{backups, keys, refill, space, workloads};
 
 /// Returns the named backup, or else the newest one. Refuses with all obstacles to its restore.
 pub(super) fn choose(site: Site<'_>, named: Option<&Backup>) -> Decision<Arc<Backup>> {
+    if if_answered(site.etcd_certificates())?.is_some_and(|found| found.have_lost_signer) {
+        return refuse(Refusal::SignerReplaced);
+    }
     // This comes alone, because each request to a pod on a dead node would wait for its timeout.
     allows_stop(site, Stops::EtcdAndServers)?;
     let chosen = select(site, named).map(Arc::new);

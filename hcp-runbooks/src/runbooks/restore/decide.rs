@@ -10,7 +10,7 @@ use crate::runbooks::reason::{Refusal, Risk, Wait};
 use crate::runbooks::rules::fitness::health;
 use crate::runbooks::rules::preparation::{self, Preparation};
 use crate::runbooks::rules::refill::Refill;
-use crate::runbooks::rules::{keys, pause, placement, repairs, workloads};
+use crate::runbooks::rules::{holds, keys, pause, placement, repairs, workloads};
 use crate::runbooks::steps::RunState as _;
 
 /// Decides what the run does next. This is pure: `site` has the views and the time.
@@ -70,10 +70,15 @@ fn check(guard: Guard, state: &RestoreState, site: Site<'_>) -> Decision {
         }
         Guard::RecoveryJobSuspended => repairs::suspend_recovery_job(site),
         Guard::MayStop if is_before_stop()? => {
-            if state.had_quorum() && site.workloads()?.serves_api() {
+            let serves = state.had_quorum() && site.workloads()?.serves_api();
+            if serves {
                 pause::has_held(site, &state.run)?;
             }
-            all_of([allows_stop(site, Stops::EtcdAndServers), keys::are_known(site, &state.backup)])
+            all_of([
+                allows_stop(site, Stops::EtcdAndServers),
+                keys::are_known(site, &state.backup),
+            ])?;
+            if serves { workers::save_nodes(state, site) } else { Ok(()) }
         }
         Guard::MayStop => Ok(()),
         Guard::ServersStopped => workloads::stop(site, site.workloads()?.servers().into_iter()),
@@ -118,6 +123,8 @@ fn unpause(state: &RestoreState, site: Site<'_>) -> Decision {
     } else {
         workers::bring_back(state, site)?;
     }
+    // If the Machines cannot be read, the result says so.
+    if_answered(holds::publish(site))?;
     // The operators may have to repair the rest, so this comes after the pause.
     state.goal(&members::absent(state, site)?).are_met(site)
 }

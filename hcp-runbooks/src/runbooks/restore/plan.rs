@@ -105,7 +105,7 @@ pub(crate) fn plan(
 
 fn survey(named: Option<&Backup>, run: &str, site: Site<'_>) -> Decision<RestoreState> {
     let chosen = choose(site, named);
-    all_of([chosen.clone().map(drop), replicas_are_known(site)])?;
+    all_of([chosen.clone().map(drop), replicas_are_known(site), can_pause(site)])?;
     let workloads = site.workloads()?;
     let essential = ESSENTIAL
         .iter()
@@ -149,6 +149,10 @@ pub(crate) fn risks(state: &RestoreState, wish: Unfinished, site: Site<'_>) -> D
         return Ok(Vec::new());
     }
     Ok(forecast(site, Stops::EtcdAndServers, Some(&state.backup))?.risks)
+}
+
+fn can_pause(site: Site<'_>) -> Decision {
+    refuse_each(site.pause_obstacle()?.clone().map(|cause| Refusal::CannotPause { cause }))
 }
 
 fn replicas_are_known(site: Site<'_>) -> Decision {

@@ -11,7 +11,7 @@ use crate::runbooks::effect::Effect;
 use crate::runbooks::reason::{Refusal, Remedy};
 use crate::runbooks::rules::fitness::health;
 use crate::runbooks::rules::refill::{can_deliver, etcd_set};
-use crate::runbooks::rules::{pause, preparation, repairs, workloads};
+use crate::runbooks::rules::{holds, pause, preparation, repairs, workloads};
 use crate::runbooks::steps::RunState as _;
 use crate::runbooks::view::workloads::API_SERVER;
 
@@ -69,6 +69,7 @@ pub(crate) fn release(state: &RestoreState, site: Site<'_>) -> Decision<Refusal>
     if health(site)?.revision.is_some_and(|revision| revision < state.revision) {
         workers::release_all(state, site)?;
     }
+    if_answered(holds::publish(site))?;
     without_waiting(site.apply_all([Effect::DeleteUrl, Effect::Unpause]))?;
     outdate_undone_backup(state, site)?;
     let run = if state.is_undo() { "the undo of the restore" } else { "the restore" };

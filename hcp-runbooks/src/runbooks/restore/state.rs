@@ -308,6 +308,22 @@ impl RunState for RestoreState {
         self.go_to(self.rows().get(self.done() + 1).map_or(Step::End, |row| row.step));
     }
 
+    fn why_given_up(event: &Event) -> Option<&str> {
+        if let Event::PreparationGivenUp(cause) = event { Some(cause) } else { None }
+    }
+
+    fn situation(&self) -> &'static str {
+        if self.downtime.since.is_some() {
+            "the restore is unfinished: THE API OF THE CLUSTER STAYS DOWN, and the cluster is paused"
+        } else if self.is_undo() || self.step() == Step::StopServers {
+            "the restore is unfinished: the cluster is paused, and its API may be down"
+        } else if self.has_passed(Step::StartServers) {
+            "the restore is unfinished: the API was started again, but the cluster may still be paused"
+        } else {
+            "the restore is unfinished: it has not stopped the API, but the cluster may be paused"
+        }
+    }
+
     fn reopen(&mut self) {
         if self.step() == Step::End {
             self.go_to(Step::Unpause);

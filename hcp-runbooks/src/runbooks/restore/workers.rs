@@ -5,29 +5,35 @@
 
 use std::collections::BTreeSet;
 
+use hcp_core::pause::RESTORE_HOLD;
+
 use super::state::RestoreState;
 use crate::runbooks::decision::{Decision, Next, Site, if_answered, wait};
-use crate::runbooks::effect::{Effect, some_of};
+use crate::runbooks::effect::{Effect, every_one, some_of};
 use crate::runbooks::forecast::replaces_machines;
 use crate::runbooks::reason::{Risk, Wait};
+use crate::runbooks::rules::holds::{self, has_ready_node, is_held};
 use crate::runbooks::rules::machines::set_pause;
 use crate::runbooks::steps::RunState as _;
 use crate::runbooks::view::machines::CapiObject;
-use crate::runbooks::view::object::Object as _;
 
-/// The beginning of the pause annotation's value; the run follows. This is a stored format.
-const HOLD: &str = "hcp-restore-";
 /// The seconds in which a kubelet has found the API, and has reported.
 const REPORT_SECONDS: i64 = 90;
 
-/// Holds the machines that the plan has found, and saves their Nodes while the API serves.
+/// Holds the machines that the plan has found.
 pub(super) fn prepare(state: &RestoreState, site: Site<'_>) -> Decision {
-    hold(state, site, &state.workers.newer)?;
-    if site.workloads()?.serves_api() {
-        // Without copies, the result asks for a restart of the kubelets.
-        if_answered(site.apply(Effect::SaveNodes(state.workers.newer.iter().cloned().collect())))?;
-    }
-    Ok(())
+    hold(state, site, &state.workers.newer)
+}
+
+/// Saves the Nodes that the backup may lack, just before the API stops. Some may have joined since the plan.
+pub(super) fn save_nodes(state: &RestoreState, site: Site<'_>) -> Decision {
+    let machines = if_answered(site.machines())?.into_iter().flatten();
+    let joined = machines
+        .filter(|machine| machine.node_changed > Some(state.backup.time))
+        .filter_map(node_of);
+    let nodes: BTreeSet<_> = joined.chain(&state.workers.newer).cloned().collect();
+    // Without copies, the result asks for a restart of the kubelets.
+    if_answered(site.apply(Effect::SaveNodes(nodes.into_iter().collect()))).map(drop)
 }
 
 /// Holds all machines whose Nodes the restored etcd lacks, and returns their nodes. A node may have
@@ -48,12 +54,12 @@ fn hold(state: &RestoreState, site: Site<'_>, nodes: &BTreeSet<String>) -> Decis
     if nodes.is_empty() || !replaces_machines(site)? {
         return Ok(());
     }
-    set_pause(site, machines_of(site, nodes)?, Some(&format!("{HOLD}{}", state.run)))
+    set_pause(site, machines_of(site, nodes)?, Some(&format!("{RESTORE_HOLD}{}", state.run)))
 }
 
 /// Releases what this run has held. The old data have all their Nodes.
 pub(super) fn release_all(state: &RestoreState, site: Site<'_>) -> Decision {
-    let ours = Some(format!("{HOLD}{}", state.run));
+    let ours = Some(format!("{RESTORE_HOLD}{}", state.run));
     let machines = if_answered(site.machines())?.into_iter().flatten();
     set_pause(site, machines.filter(|machine| machine.paused_by == ours), None)
 }
@@ -88,20 +94,13 @@ pub(super) fn bring_back(state: &RestoreState, site: Site<'_>) -> Decision {
 
 /// Returns the work that a finished run leaves to a person.
 pub(super) fn left(state: &RestoreState, site: Site<'_>) -> Decision<Vec<Risk>> {
-    let all = match site.machines() {
+    let mut left = match holds::left(site) {
         Err(Next::Unreachable(failure)) => {
             let what = "the Nodes of the Machines";
             return Ok(vec![Risk::NotChecked { what, cause: failure.text }]);
         }
-        other => other?,
+        other => Vec::from_iter(other?),
     };
-    let mut left = Vec::new();
-    let held: Vec<_> = all.iter().filter(|machine| is_held(machine)).collect();
-    if !held.is_empty() {
-        let nodes = some_of(held.iter().filter_map(|machine| machine.node.as_ref()));
-        let machines = held.iter().map(|machine| machine.id().name.clone()).collect();
-        left.push(Risk::MachinesHeld { nodes, machines });
-    }
     if state.is_undo() {
         return Ok(left);
     }
@@ -111,9 +110,9 @@ pub(super) fn left(state: &RestoreState, site: Site<'_>) -> Decision<Vec<Risk>> 
         if_answered(site.hosted_nodes())?;
         others.retain(|machine| !has_ready_node(site, machine));
     }
-    let nodes = some_of(others.into_iter().filter_map(node_of));
+    let nodes = every_one(others.into_iter().filter_map(node_of));
     left.extend((!nodes.is_empty()).then_some(Risk::NodesAbsent { nodes }));
-    let nodes = some_of(&state.workers.orphaned);
+    let nodes = every_one(&state.workers.orphaned);
     left.extend((!nodes.is_empty()).then_some(Risk::NodesOrphaned { nodes }));
     Ok(left)
 }
@@ -126,14 +125,4 @@ fn machines_of<'a>(site: Site<'a>, nodes: &BTreeSet<String>) -> Decision<Vec<&'a
 
 fn node_of(object: &CapiObject) -> Option<&String> {
     object.node.as_ref().filter(|_| object.is_machine() && !object.meta.is_deleted)
-}
-
-fn is_held(machine: &CapiObject) -> bool {
-    machine.paused_by.as_ref().is_some_and(|by| by.starts_with(HOLD))
-}
-
-/// Returns `false` also if the Nodes have not been read.
-fn has_ready_node(site: Site<'_>, machine: &CapiObject) -> bool {
-    let node = site.hosted_nodes().ok().and_then(|nodes| nodes.get(machine.node.as_ref()?));
-    node.is_some_and(|node| node.is_healthy_for(machine.provider_id.as_ref()))
 }

@@ -58,7 +58,8 @@ fn dns_problem(names: &[&String], old: &ExternalDns, new: &ExternalDns) -> Optio
     let lost = joined(names.iter().filter(|name| !new.covers(name)));
     match new {
         ExternalDns::Hidden => Some(
-            "you must not read Deployment hypershift/external-dns on the destination".to_owned(),
+            "you lack permission to read Deployment hypershift/external-dns on the destination"
+                .to_owned(),
         ),
         _ if !lost.is_empty() => Some(format!(
             "external DNS on the source will delete {lost}, and none on the destination looks after that"
@@ -114,7 +115,7 @@ mod tests {
             (1, installed(1, "example.com", "new"), ""),
             (1, installed(1, "", "new"), ""),
             (1, ExternalDns::Absent, "will delete api.prod.example.com"),
-            (1, ExternalDns::Hidden, "must not read"),
+            (1, ExternalDns::Hidden, "lack permission to read"),
             (1, installed(1, "ample.com", "new"), "will delete api.prod.example.com"),
             (1, installed(0, "example.com", "new"), "on the destination has no ready pod"),
             (1, installed(1, "example.com", "old"), "the same --txt-owner-id"),

@@ -2,11 +2,33 @@
 
 use std::collections::BTreeSet;
 
-use crate::runbooks::decision::{Decision, Site};
+use crate::runbooks::decision::{Decision, Site, wait};
 use crate::runbooks::effect::Effect;
+use crate::runbooks::reason::Wait;
 use crate::runbooks::view::machines::{COPY_PAUSE, CapiObject};
 use crate::runbooks::view::object::{Object as _, leaves_first};
 use crate::runbooks::view::roots::Pool;
+
+/// The seconds in which a kubelet that reaches the API has renewed its Lease twice.
+const LISTENING_SECONDS: i64 = 25;
+
+/// Returns the nodes whose kubelets report, once each has had the time to do so.
+pub(crate) fn listen(site: Site<'_>) -> Decision<&BTreeSet<String>> {
+    let live = site.live_nodes()?;
+    let is_early = |since| site.now.duration_since(since).as_secs() < LISTENING_SECONDS;
+    if site.listening_since()?.is_none_or(is_early) { wait(Wait::Listening) } else { Ok(live) }
+}
+
+/// Returns a `Machine`, and the objects that it owns, such as its `AWSMachine`.
+pub(crate) fn with_parts<'a>(
+    machine: &'a CapiObject,
+    all: &'a [CapiObject],
+) -> impl Iterator<Item = &'a CapiObject> {
+    let parts = all
+        .iter()
+        .filter(|part| part.meta.owners.iter().any(|owner| owner.uid == machine.id().uid));
+    std::iter::once(machine).chain(parts)
+}
 
 /// Gives the objects that lack a pause this value, or ends their pauses. Machines come first.
 pub(crate) fn set_pause<'a>(

@@ -2,11 +2,13 @@
 //!
 //! This only saves time. If anything is in the way, the script in etcd's own pods does the work.
 
+use super::placement::unplaced_members;
 use super::refill::{Refill, etcd_set};
 use super::workloads::{has_ready_pods, scale, states_of, stop_etcd};
-use crate::runbooks::decision::{Decision, Next, Site, if_answered, wait};
+use crate::runbooks::decision::{Decision, Next, Probe, Site, if_answered, wait};
 use crate::runbooks::effect::{Effect, Outcome, joined};
 use crate::runbooks::reason::Wait;
+use crate::runbooks::view::placement::{ManagementNode, NodeState};
 use crate::runbooks::view::workloads::{ETCD, PREPARER, PodView, Preparer, Script};
 
 /// The minutes in which a pod must have started.
@@ -26,14 +28,38 @@ pub(crate) fn obstacle(site: Site<'_>) -> Decision<Option<&'static str>> {
     let reached = || Ok(if_answered(site.disks())?.map_or(0, Vec::len));
     Ok(if *site.skips_trial()? {
         Some("the trial is left out")
+    } else if site.claims()?.iter().any(|claim| claim.is_exclusive) {
+        Some("only one pod can mount a claim with the access mode ReadWriteOncePod")
     } else if etcd.ready < etcd.replicas {
-        // Its node may be dead, and the API may be down already.
-        Some("a member is not ready")
+        obstacle_beside_failed_members(site)?
     } else if i32::try_from(reached()?).is_ok_and(|reached| reached < etcd.replicas) {
         Some("pods/exec does not reach every member")
     } else {
         None
     })
+}
+
+/// A member that crashes, or lacks its quorum, still shows that its node and its volume work.
+fn obstacle_beside_failed_members(site: Site<'_>) -> Decision<Option<&'static str>> {
+    let etcd = &etcd_set(site)?.workload;
+    let nodes = if_answered(site.management_nodes())?.map_or(&[][..], Vec::as_slice);
+    let runs = |pod: &&PodView| {
+        let is_own = |node: &&ManagementNode| pod.node.as_ref() == Some(&node.name);
+        pod.has_run
+            && pod.deleted.is_none()
+            && nodes.iter().find(is_own).is_some_and(|node| node.state == NodeState::Ready)
+    };
+    if i32::try_from(etcd.pods.iter().filter(runs).count()) != Ok(etcd.replicas)
+        || !unplaced_members(site)?.is_empty()
+    {
+        return Ok(Some("a member is not ready, and its node or its volume may not work"));
+    }
+    match site.probe(Probe::MayExec) {
+        Err(Next::Refuse(_) | Next::Unreachable(_)) => {
+            Ok(Some("you lack permission to use pods/exec"))
+        }
+        other => other.map(|_| None),
+    }
 }
 
 /// Deletes the preparers, and does not wait for their end.
@@ -67,7 +93,10 @@ impl Refill {
             let failure = pod.failure.as_deref().unwrap_or("does not start");
             return Ok(Preparation::GivenUp(format!("pod {} {failure}", pod.name)));
         }
-        self.send_to(site, pods.clone())?;
+        // The step needs all pods, and one transfer to all is faster than one after another.
+        if pods.clone().all(|pod| pod.script != Script::Pending) {
+            self.send_to(site, pods.clone())?;
+        }
         match joined(pods.map(|pod| &pod.name)) {
             pods if pods.is_empty() => Ok(Preparation::Done),
             pods => wait(Wait::BackupUnpacks { pods }),

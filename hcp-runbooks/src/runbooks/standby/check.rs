@@ -2,8 +2,11 @@
 
 use futures_util::{FutureExt as _, StreamExt as _, stream};
 use hcp_core::jiff::Timestamp;
+use hcp_core::with_time_limit;
 use hcp_etcd::backup::{Backup, BackupError, Moment, Recorded};
 use hcp_etcd::{Clock as _, SystemClock};
+use k8s_openapi::api::core::v1::Namespace;
+use kube::Api;
 
 use super::readiness::{ClusterReadiness, Readiness, ReadinessState};
 use super::{Standby, claims};
@@ -16,15 +19,16 @@ use crate::runbooks::engine;
 use crate::runbooks::error::{Fault, RunbookError, Stopped};
 use crate::runbooks::location::{Location, Side};
 use crate::runbooks::notice::Notice;
-use crate::runbooks::reason::{Reason, Risk};
+use crate::runbooks::reason::{Reason, Refusal, Risk};
 use crate::runbooks::recover::RecoverCluster;
 use crate::runbooks::recover::plan::NEEDS_HELP;
 use crate::runbooks::recover::state::RecoverState;
+use crate::runbooks::timing::REQUEST_TIMEOUT;
 use crate::runbooks::wanted::Wanted;
 
 const NOT_CHECKED: [&str; 4] = [
     "image pulls",
-    "admission",
+    "admission of pods",
     "free processors and memory",
     "the way from the nodes to this site",
 ];
@@ -45,7 +49,7 @@ impl Standby {
     /// [`Stopped`] if the store cannot be listed, or lacks a cluster that you have left out. Any
     /// other failure is an obstacle of its cluster.
     pub async fn check(&self) -> Result<Readiness, Stopped> {
-        let stopped = |error| Stopped { reasons: Vec::new(), error };
+        let stopped = |error| Stopped { reasons: Vec::new(), error, unfinished: None };
         let names = self.store.clusters().await.map_err(|error| stopped(error.into()))?;
         // After a typing error, a recovery would start the very cluster that must stay away.
         if let Some(unknown) = self.except.iter().find(|name| !names.contains(name)) {
@@ -63,10 +67,23 @@ impl Standby {
             self.site.as_ref().zip(found.site.as_ref()).is_none_or(|(lost, own)| lost == own)
         });
         claims::settle(&mut clusters);
+        // Two sites that stand by for each other share a store, so some clusters may be this site's own.
+        if clusters.iter().all(|found| found.start.is_at_source) {
+            for found in &mut clusters {
+                found.obstacles.extend(
+                    Location::parse(&found.cluster).map(|at| Refusal::SiteIsSource.describe(&at)),
+                );
+            }
+        }
+        let system = Api::<Namespace>::all(with_time_limit(&self.client, REQUEST_TIMEOUT))
+            .get("kube-system")
+            .await;
         let mut left_out = names;
         left_out.retain(|name| clusters.iter().all(|found| found.cluster != *name));
-        let not_checked = NOT_CHECKED.into_iter().chain(self.only_reads.then_some("permissions"));
+        let not_checked =
+            NOT_CHECKED.into_iter().chain(self.only_reads.then_some("permissions and dry runs"));
         Ok(Readiness {
+            checked_site: system.ok().and_then(|system| system.metadata.uid),
             time: SystemClock.now(),
             clusters,
             left_out,
@@ -96,6 +113,7 @@ impl Standby {
         let begun = claim(&connections).unfinished::<RecoverState>().await;
         if !matches!(begun, Ok(Some(_))) && is_present(&connections, &newest).await? {
             found.state = ReadinessState::Present;
+            found.start.is_at_source = is_source(&mut connections, &newest).await?;
             return Ok(());
         }
         let begun = begun?;
@@ -175,6 +193,25 @@ async fn is_present(connections: &Connections, newest: &Newest) -> Result<bool, 
             };
             is_same && !own.root.meta.is_deleted
         }))
+    })
+    .await
+}
+
+/// Returns `true` if the newest backup of a cluster that is present was taken on this site.
+async fn is_source(connections: &mut Connections, newest: &Newest) -> Result<bool, Fault> {
+    let is_open = match &newest.whole {
+        Some(whole) => connections.open(whole).await.is_ok(),
+        None => false,
+    };
+    engine::attempt(connections, "", |views, now| {
+        let here = views.site(Side::Destination, now);
+        let saved =
+            if is_open { views.site(Side::Source, now).record()?.identity.as_ref() } else { None };
+        Ok(match saved {
+            Some(site) => site == here.identity()?,
+            // No recovery and no move has brought the cluster here.
+            None => here.cluster()?.is_some_and(|own| own.root.meta.run.is_none()),
+        })
     })
     .await
 }

@@ -19,6 +19,8 @@ use crate::table::table;
 pub struct Readiness {
     /// The time at which the check has ended.
     pub time: Timestamp,
+    /// The UID of the namespace `kube-system` on the management cluster that was checked, if it can be read.
+    pub checked_site: Option<String>,
     /// The clusters, by name.
     pub clusters: Vec<ClusterReadiness>,
     /// The names in the store that were not chosen, or are not those of hosted clusters.
@@ -62,6 +64,8 @@ pub(super) struct Start {
     /// The time of the source's last write to the store.
     pub(super) last_sign: Option<Timestamp>,
     pub(super) claims: Claims,
+    /// `true` if the cluster runs on the checked site, and its backups come from there.
+    pub(super) is_at_source: bool,
 }
 
 /// The names that a cluster takes. Clusters can share a name if it has a hash, and these are equal.
@@ -106,10 +110,11 @@ impl Readiness {
 }
 
 impl ClusterReadiness {
-    /// Returns `true` if the cluster is ready or present.
+    /// Returns `true` if the cluster is ready, or is present and has no obstacle.
     #[must_use]
     pub const fn is_ready(&self) -> bool {
         matches!(self.state, ReadinessState::Ready | ReadinessState::Present)
+            && self.obstacles.is_empty()
     }
 }
 
@@ -151,6 +156,7 @@ impl fmt::Display for Readiness {
         if !self.left_out.is_empty() {
             writeln!(f, "left out: {}", some_of(&self.left_out))?;
         }
+        self.checked_site.iter().try_for_each(|site| writeln!(f, "checked site: {site}"))?;
         writeln!(f, "not checked: {}", self.not_checked.join(", "))
     }
 }

@@ -1,5 +1,6 @@
 //! The answers of etcd.
 
+use hcp_core::jiff::Timestamp;
 use hcp_etcd::health::MemberObservation;
 use hcp_etcd::{ClusterId, Diagnosis, History};
 
@@ -37,6 +38,18 @@ pub(crate) struct MemberStatus {
     pub(crate) revision: u64,
     /// The size of the database, in bytes.
     pub(crate) db_size: u64,
+}
+
+/// The Secrets with the certificates of etcd. That of the clients shows a lost signer, so it is renewed last.
+pub(crate) const CERTIFICATES: [&str; 3] = ["etcd-peer-tls", "etcd-server-tls", "etcd-client-tls"];
+
+/// The state of the [`CERTIFICATES`].
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Certificates {
+    /// `true` if the present CA has not signed the certificate of the clients.
+    pub(crate) have_lost_signer: bool,
+    /// The time at which the newest Secret was created, or `None` if a Secret is missing.
+    pub(crate) created: Option<Timestamp>,
 }
 
 /// The notes of the automatic repairs.

@@ -29,6 +29,13 @@ impl Heartbeats {
             .collect()
     }
 
+    /// Forgets everything if the last look is so old that a renewal since then might not count.
+    pub(crate) fn forget_if_old(&mut self, now: Timestamp) {
+        if self.last_look.is_some_and(|last| now.duration_since(last) > HEARTBEAT_TIMEOUT / 3) {
+            *self = Self::default();
+        }
+    }
+
     /// Notes the revision of each Lease. Returns the nodes that have renewed theirs lately.
     pub(crate) fn update(
         &mut self,

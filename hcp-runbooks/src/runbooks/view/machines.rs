@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use hcp_core::jiff::Timestamp;
 use kube::ResourceExt as _;
 use kube::api::DynamicObject;
 
@@ -30,6 +31,8 @@ pub(crate) struct CapiObject {
     pub(crate) node: Option<String>,
     /// `true` if a machine has a node, and reports no problem of this node.
     pub(crate) seems_healthy: bool,
+    /// The time at which the node has joined, or a later time.
+    pub(crate) node_changed: Option<Timestamp>,
     pub(crate) replicas: i64,
     pub(crate) remarks: Vec<Remark>,
 }
@@ -63,6 +66,8 @@ impl Object for CapiObject {
             paused_by: object.annotations().get(PAUSED).cloned(),
             provider_id: text(&object.data["spec"]["providerID"]),
             seems_healthy: node.is_some() && health.is_none_or(|health| health["status"] == "True"),
+            node_changed: health
+                .and_then(|health| health["lastTransitionTime"].as_str()?.parse().ok()),
             node,
             replicas: object.data["spec"]["replicas"].as_i64().unwrap_or(0),
             remarks: remarks(&collection.resource.kind, object),

@@ -8,7 +8,9 @@ use hcp_core::conditions::names::node_pool_conditions::{
     UPDATING_CONFIG, UPDATING_PLATFORM_MACHINE_TEMPLATE, UPDATING_VERSION,
 };
 use hcp_core::jiff::Timestamp;
-use hcp_core::pause::{MARKER_ANNOTATION, Marker, ObservedNodePool, ObservedObject, PausedKind};
+use hcp_core::pause::{
+    HELD_NODES_ANNOTATION, MARKER_ANNOTATION, Marker, ObservedNodePool, ObservedObject, PausedKind,
+};
 use hcp_core::platform::PlatformType;
 use hcp_core::version::ReleaseVersion;
 use kube::ResourceExt as _;
@@ -108,6 +110,8 @@ pub(crate) struct Cluster {
     /// 4.22 on, and `backupKey` is ignored then.
     pub(crate) managed_keys: Option<BTreeSet<String>>,
     pub(crate) has_audit_webhook: bool,
+    /// The value of [`HELD_NODES_ANNOTATION`].
+    pub(crate) held_nodes: Option<String>,
     /// `spec.issuerURL`, if the operator uploads the OIDC documents to its own bucket.
     pub(crate) uploaded_issuer: Option<String>,
     pub(crate) availability: Availability,
@@ -261,6 +265,7 @@ impl Object for Cluster {
             is_rotating: status["secretEncryption"]["targetKey"].is_object()
                 || !active_key.is_subset(&references(encryption, "Secret")),
             managed_keys: managed_keys(encryption, &status["secretEncryption"]),
+            held_nodes: object.annotations().get(HELD_NODES_ANNOTATION).cloned(),
             has_audit_webhook: spec["auditWebhook"]["name"].is_string(),
             has_been_available: object.annotations().contains_key(HAS_BEEN_AVAILABLE),
             availability: match condition(object, AVAILABLE) {

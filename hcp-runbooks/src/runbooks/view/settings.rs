@@ -28,7 +28,8 @@ pub(crate) const SIGNERS: [&str; 6] = [
 /// `ConfigMaps` that every cluster writes into its namespaces itself.
 const LOCAL: [&str; 2] = ["kube-root-ca.crt", "openshift-service-ca.crt"];
 /// The annotations of Secrets that only their own management cluster trusts: tokens of service accounts, and certificates of its service CA.
-const ISSUED: [&str; 3] = [
+const ISSUED: [&str; 4] = [
+    "openshift.io/internal-registry-auth-token.service-account",
     "kubernetes.io/service-account.name",
     "service.alpha.openshift.io/originating-service-name",
     "service.beta.openshift.io/originating-service-name",
@@ -114,6 +115,9 @@ mod tests {
         let secret = |annotations| {
             serde_json::from_value(json!({ "metadata": { "annotations": annotations } })).unwrap()
         };
+        let token =
+            json!({ "openshift.io/internal-registry-auth-token.service-account": "default" });
+        assert!(!is_needed("Secret", &secret(token)));
         let issued = json!({ "service.beta.openshift.io/originating-service-name": "metrics" });
         assert!(!is_needed("Secret", &secret(issued)) && is_needed("Secret", &secret(json!({}))));
     }

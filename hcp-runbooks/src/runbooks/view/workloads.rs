@@ -72,6 +72,8 @@ pub(crate) struct EtcdSet {
     pub(crate) workload: Workload,
     /// `true` if the template has the restore script.
     pub(crate) has_script: bool,
+    /// `true` if that script gives the members their old data back.
+    pub(crate) is_undone: bool,
     /// The number of members in the template's initial cluster.
     pub(crate) members: Option<i32>,
     pub(crate) image: String,
@@ -95,6 +97,8 @@ pub(crate) struct PodView {
     pub(crate) deleted: Option<Timestamp>,
     /// `true` for an evicted pod, which nobody deletes.
     pub(crate) has_ended: bool,
+    /// `true` if a container has started, so that the volumes are mounted.
+    pub(crate) has_run: bool,
     pub(crate) is_ready: bool,
     /// The time from its creation until it was ready, if that can have been a start.
     pub(crate) start_seconds: Option<u64>,
@@ -120,6 +124,8 @@ pub(crate) enum Script {
 pub(crate) struct Claim {
     pub(crate) name: String,
     pub(crate) is_deleted: bool,
+    /// `true` if only one pod at a time can mount the volume.
+    pub(crate) is_exclusive: bool,
     pub(crate) capacity: Option<String>,
 }
 
@@ -223,6 +229,11 @@ impl Workload {
         self.pods.iter().find(|pod| pod.name == name)
     }
 
+    /// Returns `true` if pods are ready, but perhaps none with the template that would start.
+    pub(crate) fn has_unproven_template(&self) -> bool {
+        (1..=self.existing - self.updated).contains(&self.ready)
+    }
+
     /// Reads a workload, and finds its own among all `pods` of the namespace.
     pub(crate) fn read(kind: &'static str, object: &DynamicObject, pods: &[Pod]) -> Self {
         let spec = &object.data["spec"];
@@ -275,6 +286,10 @@ impl EtcdSet {
             has_script: items(&template["initContainers"])
                 .iter()
                 .any(|container| container["name"] == RESTORE),
+            is_undone: items(&template["initContainers"])
+                .iter()
+                .flat_map(|container| items(&container["env"]))
+                .any(|variable| variable["name"] == "RESTORE_UNDO" && variable["value"] == "true"),
             members: members
                 .and_then(|list| list["value"].as_str()?.split(',').count().try_into().ok()),
             image: items(&template["containers"])
@@ -329,6 +344,7 @@ impl PodView {
             created: pod.creation_timestamp().map(|time| time.0),
             deleted: pod.metadata.deletion_timestamp.as_ref().map(|time| time.0),
             has_ended: !runs(pod),
+            has_run: containers(pod).any(|container| container.container_id.is_some()),
             is_ready: is_ready(pod),
             start_seconds: start_seconds(pod),
             failure: failure(pod),

@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 
 use super::change::Change;
 use super::read::{CLUSTERS, CONFIG_MAPS, POOLS, SECRETS, keys, name};
-use super::{CheckError, hosted};
+use super::{CheckError, arrival, hosted};
 use crate::check::login::configuration;
 use crate::check::pools::{TUNING, object_name};
 use crate::check::{CheckRule, Checks, Fact};
@@ -46,6 +46,8 @@ pub struct ClusterCheck {
     hosted: Option<Client>,
     asks_nodes: bool,
     asks_sriov: bool,
+    asks_feature_gate: bool,
+    hub: Option<Client>,
 }
 
 impl ClusterCheck {
@@ -58,6 +60,8 @@ impl ClusterCheck {
             hosted: None,
             asks_nodes: false,
             asks_sriov: false,
+            asks_feature_gate: false,
+            hub: None,
         }
     }
 
@@ -78,6 +82,18 @@ impl ClusterCheck {
     /// Also asks the hosted cluster whether the SR-IOV operator is ready.
     pub const fn with_sriov(mut self) -> Self {
         self.asks_sriov = true;
+        self
+    }
+
+    /// Also asks the hosted cluster whether `featuregate/cluster` has the feature set of the `HostedCluster`.
+    pub const fn with_feature_gate(mut self) -> Self {
+        self.asks_feature_gate = true;
+        self
+    }
+
+    /// Also asks this hub of MCE or ACM whether the cluster is imported as a `ManagedCluster`.
+    pub fn with_hub(mut self, hub: &Client) -> Self {
+        self.hub = Some(with_time_limit(hub, REQUEST_TIMEOUT));
         self
     }
 
@@ -108,8 +124,13 @@ impl ClusterCheck {
             checks.fail(&*error);
         }
         let pools = Box::pin(self.pools(&mut checks, &cluster, &change)).await;
-        if self.asks_nodes || self.asks_sriov {
-            Box::pin(self.ask_hosted_cluster(&mut checks, &pools)).await;
+        if self.asks_nodes || self.asks_sriov || self.asks_feature_gate {
+            Box::pin(self.ask_hosted_cluster(&mut checks, &live, &pools)).await;
+        }
+        if let Some(hub) = &self.hub
+            && let Err(error) = Box::pin(arrival::check_import(&mut checks, hub, &live)).await
+        {
+            checks.not_checked("the ManagedCluster", &error);
         }
         Ok(checks.finish())
     }
@@ -248,7 +269,12 @@ impl ClusterCheck {
         (objects, unread)
     }
 
-    async fn ask_hosted_cluster(&self, checks: &mut Checks, pools: &[(NodePool, PoolTuning)]) {
+    async fn ask_hosted_cluster(
+        &self,
+        checks: &mut Checks,
+        live: &Value,
+        pools: &[(NodePool, PoolTuning)],
+    ) {
         let client = match &self.hosted {
             Some(client) => client.clone(),
             None => match connect_hosted(&self.management, &self.cluster, Access::Auto).await {
@@ -261,6 +287,11 @@ impl ClusterCheck {
             && let Err(error) = hosted::check_profiles(checks, &client, pools).await
         {
             checks.not_checked("the profiles of the nodes", &error);
+        }
+        if self.asks_feature_gate
+            && let Err(error) = arrival::check_feature_gate(checks, &client, live).await
+        {
+            checks.not_checked("the feature gate", &error);
         }
         if self.asks_sriov
             && let Err(error) = hosted::check_sriov(checks, &client).await

@@ -30,7 +30,7 @@ pub(super) const fn core(kind: &'static str, plural: &'static str) -> Resource {
 }
 
 impl Resource {
-    /// Returns `None` if the object or its kind does not exist.
+    /// Returns `None` if the object or its kind does not exist. A cluster-scoped kind has an empty namespace.
     pub(super) async fn get(
         self,
         client: &Client,
@@ -42,7 +42,7 @@ impl Resource {
         if !name.starts_with(is_letter) || !name.chars().all(|c| is_letter(c) || ".-".contains(c)) {
             return Ok(None);
         }
-        match self.api(client, Some(namespace)).get(name).await {
+        match self.api(client, Some(namespace).filter(|name| !name.is_empty())).get(name).await {
             Ok(object) => Ok(Some(json!(object))),
             Err(error) if is_not_found(&error) => Ok(None),
             Err(error) => Err(error),

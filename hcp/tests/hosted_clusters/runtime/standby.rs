@@ -1,10 +1,10 @@
 //! The checks of a standby site, beside a source that still runs.
 
-use hcp::runbooks::back_up_cluster;
+use hcp::runbooks::{Standby, back_up_cluster};
 use hcp::runtime::{Config, Runtime};
 use serde_json::json;
 
-use super::deploy::deployed;
+use super::deploy::{deployed, kubectl};
 use super::http::{Served, get, shows};
 use crate::ctl::Ctl;
 use crate::two_sides::World;
@@ -20,7 +20,13 @@ pub(crate) async fn serve_finds_what_an_administrator_finds(world: &World, ctl: 
     while table.out.contains(" s    ") {
         table.out = table.out.replace(" s    ", " s   ");
     }
+    let site =
+        kubectl(&world.destination.env, "get namespace kube-system -o jsonpath={.metadata.uid}");
+    table.out = table.out.replace(site.trim(), "UID");
     table.assert_snapshot("readiness");
+    let at_home =
+        Standby::new(&world.source.env.client(), &ctl.encrypted_store()).check().await.unwrap();
+    assert!(!at_home.is_ready() && at_home.to_string().contains("site-is-source"), "{at_home}");
     assert!(
         ctl.ends(&format!("{check} --except clusters/prd"), 1).await.err.contains("clusters/prd")
     );

@@ -1,0 +1,50 @@
+//! One row for each moment at which a remedy would do harm.
+
+use hcp_core::jiff::SignedDuration;
+use serde_json::json;
+
+use super::bad_days::Trouble;
+use super::process::{Exit, assert_rows};
+use super::samples::{self, MACHINES};
+use super::world::{SOURCE, World};
+use crate::runbooks::decision::SiteView;
+use crate::runbooks::location::Side;
+use crate::runbooks::safe_remedy::SafeRemedy::{
+    self, AdoptMachine, ConfirmNodeOff, ReleaseMachines, RenewEtcdCertificates, ReplaceMachine,
+    ReplaceVolume,
+};
+use crate::runbooks::safe_remedy::decide::changes;
+
+type Row = (&'static str, SafeRemedy, fn(&mut SiteView));
+
+#[test]
+fn a_remedy_refuses_when_it_would_do_harm() {
+    let machine = || MACHINES[0].to_owned();
+    #[rustfmt::skip]
+    let rows: [Row; _] = [
+        ("remedy-unsafe: unfinished", ReleaseMachines, |view| *view.lease = Some(samples::read("Lease", "hcp-runbook", json!({})))),
+        ("", AdoptMachine(machine()), |_| {}),
+        ("remedy-unsafe: no ready Node", AdoptMachine(machine()), |view| view.live_nodes.clear()),
+        ("remedy-unsafe: no ready Node", AdoptMachine(machine()), |view| view.hosted_nodes.clear()),
+        ("", ReplaceMachine(machine()), |view| view.live_nodes.clear()),
+        ("remedy-unsafe: its instance runs", ReplaceMachine(machine()), |view| view.hosted_nodes.clear()),
+        ("listening", ReplaceMachine(machine()), |view| *view.listening_since = None),
+        ("remedy-unsafe: is not off", ConfirmNodeOff("node-0".into()), |_| {}),
+        ("", ReplaceVolume("etcd-1".into()), |view| view.etcd_set().has_script = true),
+        ("remedy-unsafe: has not lost", ReplaceVolume("etcd-0".into()), |view| view.etcd_set().has_script = true),
+        ("remedy-unsafe: empty cluster", ReplaceVolume("etcd-1".into()), |_| {}),
+        ("remedy-unsafe: empty cluster", ReplaceVolume("etcd-1".into()), |view| [view.etcd_set().has_script, view.etcd_set().is_undone] = [true; 2]),
+        ("remedy-unsafe: has signed", RenewEtcdCertificates, |_| {}),
+        ("remedy-unsafe: paused", RenewEtcdCertificates, |view| [view.etcd_certificates.have_lost_signer, view.reconciliation.is_paused] = [true; 2]),
+    ];
+    assert_rows(rows.into_iter().map(|(expected, remedy, change)| {
+        let mut world = World::new();
+        world.add_nodes(SOURCE);
+        Trouble::Gone(1).strike(&mut world, SOURCE);
+        let view = &mut world.views.sites[SOURCE];
+        view.machines.iter_mut().for_each(|machine| machine.paused_by = Some("true".into()));
+        change(view);
+        let site = world.views.site(Side::Only, world.now + SignedDuration::from_mins(1));
+        (expected, changes(&remedy, site).err().map(Exit::Stopped))
+    }));
+}
