@@ -63,7 +63,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::http::admin;
 use self::http::metrics::StatusMetrics;
-use self::http::routes::Routes;
+use self::http::routes::{Live, Routes};
 use self::read::details::Inspection;
 use self::status::command::KnownStore;
 use self::status::problem::Scope;
@@ -281,7 +281,8 @@ impl Runtime {
             reads_user_view: false,
             step: PAGE_STEP,
         };
-        let routes = Routes { board: Arc::clone(&board), registry, inspection };
+        let routes =
+            Routes::Live(Box::new(Live { board: Arc::clone(&board), registry, inspection }));
         tasks.spawn(admin::serve(admin, Arc::new(routes), stop.clone()));
 
         let mut cluster_events =

@@ -73,7 +73,8 @@ impl Chain {
         let links = chain.iter().rev().filter_map(|object| Link::of(object)).collect();
         let holder = holder.unwrap_or(&root);
         let alike = held.iter().filter(|other| other["kind"] == holder["kind"]).skip(1).count();
-        Some(Self { links, report: report(holder), alike })
+        let pause = chain.iter().copied().find_map(pause);
+        Some(Self { links, report: pause.or_else(|| report(holder)), alike })
     }
 }
 
@@ -144,6 +145,19 @@ fn owner_of<'a>(object: &Value, held: &[&'a Value], chain: &[&Value]) -> Option<
     held.iter().copied().filter(owns).min_by_key(|owner| turn(owner))
 }
 
+/// Cluster API removes no finalizer of a paused object, nor of the objects of a paused `Cluster`.
+fn pause(object: &Value) -> Option<String> {
+    let is_paused = (object["kind"] == "Cluster" && object["spec"]["paused"] == true)
+        || object["metadata"]["annotations"].get("cluster.x-k8s.io/paused").is_some();
+    is_paused.then(|| {
+        format!(
+            "no progress, because {} {} is paused; find out who needs the pause, and end the pause",
+            text(&object["kind"]),
+            name_of(object)
+        )
+    })
+}
+
 /// Returns the condition that says most about the delay.
 fn report(holder: &Value) -> Option<String> {
     let weight = |condition: &Value| match (text(&condition["type"]), text(&condition["status"])) {
@@ -155,6 +169,8 @@ fn report(holder: &Value) -> Option<String> {
         // The conditions of these two are bad in each deletion.
         _ if text(&holder["kind"]).starts_with("Hosted") || holder["kind"] == "Namespace" => None,
         (kind, "False") if kind.contains("DeleteHook") => Some(1),
+        // For these conditions, `False` is the good state.
+        ("RollingOut" | "ScalingUp" | "ScalingDown" | "Remediating" | "Paused", _) => None,
         (_, "False") => Some(2),
         _ => None,
     };

@@ -13,6 +13,8 @@ const MISSING_IDS: usize = 500;
 /// The time for a node to start, and the same for one that was cordoned for an update.
 const GRACE: SignedDuration = SignedDuration::from_mins(10);
 const UPDATE_GRACE: SignedDuration = SignedDuration::from_hours(1);
+/// The taint of a node until the cloud controller manager has found its instance.
+const UNINITIALIZED: &str = "node.cloudprovider.kubernetes.io/uninitialized";
 const PRESSURES: [&str; 4] =
     ["NetworkUnavailable", "DiskPressure", "MemoryPressure", "PIDPressure"];
 
@@ -50,6 +52,17 @@ impl NodeFault {
         let mut pressures = PRESSURES.iter().filter_map(|kind| condition(node, kind));
         let Some(bad) = unready.or_else(|| pressures.find(|found| found["status"] == "True"))
         else {
+            if items(&node["spec"]["taints"]).iter().any(|taint| taint["key"] == UNINITIALIZED) {
+                let created = time(&node["metadata"]["creationTimestamp"]).unwrap_or_default();
+                return Some(Self {
+                    kind: FaultKind::Pressure,
+                    text: format!(
+                        "Node {name} still has the taint {UNINITIALIZED}; read the log of the cloud controller manager"
+                    ),
+                    due: created.checked_add(GRACE).unwrap_or(Timestamp::MAX),
+                    is_silent: false,
+                });
+            }
             let text = format!("Node {name} is cordoned");
             return is_cordoned.then_some(Self {
                 kind: FaultKind::Cordoned,
@@ -86,6 +99,13 @@ impl HostedNodes {
     #[cfg(feature = "runtime")]
     pub(crate) fn may_answer(&self, node: &str) -> bool {
         self.faults.iter().all(|(name, fault)| name != node || fault.kind != FaultKind::NotReady)
+    }
+
+    /// Returns whether no node is ready, or `None` if there are no nodes.
+    #[cfg(feature = "runtime")]
+    pub(crate) fn all_fail(&self) -> Option<bool> {
+        let unready = self.faults.iter().filter(|(_, fault)| fault.kind == FaultKind::NotReady);
+        (self.count > 0).then(|| unready.count() == self.count)
     }
 
     pub(crate) fn failing(&self, now: Timestamp) -> Option<Incident> {

@@ -2,7 +2,9 @@
 
 mod contents;
 pub(crate) mod etcd;
+mod folders;
 mod inside;
+mod layout;
 mod management;
 #[cfg(test)]
 mod tests;
@@ -13,8 +15,12 @@ use std::path::{Path, PathBuf};
 
 use hcp_core::jiff::Timestamp;
 
-use self::contents::Contents;
-use super::status::{FleetObservation, FleetStatus};
+use tokio::net::TcpListener;
+use tokio_util::sync::CancellationToken;
+
+use self::folders::Folders;
+use super::http::{admin, routes::Routes};
+use super::status::{FleetObservation, FleetStatus, StatusNotice};
 
 /// The observation in a dump of this crate, a `hypershift dump`, or a must-gather.
 ///
@@ -44,7 +50,11 @@ pub struct DumpFilesError {
 }
 
 impl DumpFiles {
-    /// Reads a folder, a `.tar`, a `.tar.gz`, or one file with YAML or JSON. This blocks.
+    /// Reads a folder, a `.tar`, a `.tar.gz`, or one file with YAML or JSON, also with gzip. The path
+    /// `-` is standard input. Of several dumps of one cluster, only the newest counts. This blocks.
+    ///
+    /// If the files have no time, a cluster with unfinished work is at best `unknown`. Use
+    /// [`read_at`](Self::read_at) for such files.
     ///
     /// Nothing is unpacked to disk, and links and inner archives are not followed. The limits are
     /// two million entries, 64 GiB after decompression, 128 MiB for each file with objects, and
@@ -53,13 +63,31 @@ impl DumpFiles {
     /// # Errors
     /// [`DumpFilesError`] if the path cannot be read, exceeds a limit, or has no cluster.
     pub fn read(path: impl AsRef<Path>) -> Result<Self, DumpFilesError> {
-        let path = path.as_ref();
+        Self::open(path.as_ref(), None)
+    }
+
+    /// Reads files that were collected at this time.
+    ///
+    /// # Errors
+    /// Those of [`read`](Self::read).
+    pub fn read_at(path: impl AsRef<Path>, time: Timestamp) -> Result<Self, DumpFilesError> {
+        Self::open(path.as_ref(), Some(time))
+    }
+
+    fn open(path: &Path, given: Option<Timestamp>) -> Result<Self, DumpFilesError> {
         let read = || {
-            let mut contents = Contents::default();
-            walk::walk(path, &mut |name, file| contents.add(name, file))?;
-            let (time, notice) = contents.time()?;
+            let mut folders = Folders::default();
+            walk::walk(path, &mut |name, file| folders.add(name, file))?;
+            let contents = folders.into_contents();
+            let (time, is_known, notice) = contents.time(given)?;
             let mut observation = management::observe(&contents, time);
+            for seen in &mut observation.clusters {
+                seen.reports.lacks_time = !is_known;
+            }
             observation.notices.push(notice);
+            observation
+                .notices
+                .extend(contents.notes.iter().map(|note| StatusNotice::new("dump", note)));
             observation.notices.extend(contents.forbidden());
             Ok(Self { time, observation })
         };
@@ -70,5 +98,10 @@ impl DumpFiles {
     #[must_use]
     pub fn judge(&self) -> FleetStatus {
         self.observation.judge(self.time)
+    }
+
+    /// Serves the status page for these files until `stop` is cancelled.
+    pub async fn serve(self, listener: TcpListener, stop: CancellationToken) {
+        admin::serve(listener, Routes::Files(self.judge().into()).into(), stop).await;
     }
 }

@@ -161,8 +161,8 @@ impl StatusQuery {
         let clusters = readable(clusters, &mut failures);
         let pools = readable(pools, &mut failures);
         let mut around = Surroundings::default();
-        let has_paused = clusters.iter().any(|cluster| cluster.spec.paused_until.is_some());
-        match operators::read(client, has_paused).await {
+
+        match operators::read(client).await {
             Ok(found) => around.operators = found,
             Err(error) => failures.push(Problem::failure(operators::scope(), causes(&error))),
         }

@@ -11,13 +11,16 @@ pub(crate) mod command;
 pub(crate) mod etcd;
 pub(crate) mod fleet;
 mod gaps;
+mod headline;
 mod judge;
+mod layers;
 mod notice;
 pub(crate) mod objects;
 pub(crate) mod observation;
 pub(crate) mod operands;
 mod parts;
 pub(crate) mod problem;
+pub(crate) mod retries;
 pub(crate) mod row;
 pub(crate) mod rules;
 mod seen;
@@ -55,7 +58,8 @@ use crate::{BackupGap, NextAction};
 /// The number of actions that are shown for a cluster.
 pub(crate) const RECENT_ACTIONS: usize = 20;
 
-/// The status of hosted clusters. `Display` prints a table, and then the problems.
+/// The status of hosted clusters. `Display` prints a table, and then the problems. With `{:#}`, the
+/// checks that are missing for a usual reason take one line.
 #[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FleetStatus {
@@ -134,6 +138,9 @@ pub struct ProblemStatus {
     pub reason: Reason,
     /// The urgency.
     pub severity: Severity,
+    /// One short sentence in the words of this crate.
+    #[serde(default)]
+    pub headline: String,
     /// The description, for people. It can have several lines.
     pub message: String,
     /// The next action as a command of `hcpctl` or `kubectl`. A person must replace its parts in `<…>`.

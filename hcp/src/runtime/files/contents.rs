@@ -1,4 +1,4 @@
-//! [`Contents`]: the objects of a dump that a status needs, in the layout of `oc adm inspect`.
+//! [`Contents`]: the objects of a dump that a status needs.
 
 use std::collections::BTreeMap;
 use std::io::{self, Read};
@@ -9,6 +9,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::etcd;
+use super::layout::is_needed_request;
 use crate::causes::causes;
 use crate::dump::completeness::{self, Completeness};
 use crate::incidents::words::{items, name_of, some_of, text, time};
@@ -16,19 +17,9 @@ use crate::runtime::status::{Seen, StatusNotice};
 
 pub(super) const LACKING: &str = "not in the files";
 const FILE_BYTES: u64 = 128 << 20;
-const ALL_BYTES: usize = 1 << 30;
+
 /// The longest time that one dump takes. A folder that was used before has older times, too.
 const COLLECTION: SignedDuration = SignedDuration::from_hours(1);
-/// The resources that are read, besides those of Cluster API.
-const RESOURCES: &str = "apiservices certificatesigningrequests clusteroperators deployments \
-    endpoints endpointslices events hostedclusters hostedcontrolplanes ingresscontrollers leases \
-    mutatingwebhookconfigurations nodepools nodes persistentvolumeclaims poddisruptionbudgets pods \
-    services validatingwebhookconfigurations";
-/// The API groups of these resources.
-const GROUPS: &str = "admissionregistration.k8s.io apiregistration.k8s.io apps certificates.k8s.io \
-    config.openshift.io coordination.k8s.io discovery.k8s.io hypershift.openshift.io \
-    operator.openshift.io policy";
-
 #[derive(Default)]
 pub(super) struct Contents {
     pub(super) management: Side,
@@ -40,28 +31,31 @@ pub(super) struct Contents {
     pub(super) unreadable: Vec<String>,
     /// The needed lists that the dump was not permitted to read.
     forbidden: Vec<String>,
+    /// Lines about the files that were left out for a good reason.
+    pub(super) notes: Vec<String>,
+    /// `true` for a dump of this crate, which has each list whole unless it says otherwise.
+    pub(super) is_own: bool,
     times: Vec<Timestamp>,
-    bytes: usize,
 }
 
 /// The objects of one API server, by their kind, namespace and name. Dumps repeat many of them.
 #[derive(Default)]
 pub(super) struct Side(BTreeMap<String, BTreeMap<(String, String), Value>>);
 
+/// Returns `true` for a file that a dump has besides its objects.
+pub(super) fn is_record(parts: &[&str]) -> bool {
+    let names = ["timestamp", "index.html", etcd::FILE, completeness::FILE];
+    parts.last().is_some_and(|last| names.contains(last))
+}
+
 impl Contents {
-    pub(super) fn add(&mut self, name: &str, file: &mut dyn Read) -> io::Result<()> {
-        let parts: Vec<_> = name.split('/').collect();
-        let last = parts.last().copied().unwrap_or_default();
-        let is_own = ["timestamp", "index.html", etcd::FILE, completeness::FILE].contains(&last);
-        if !(is_own || name.is_empty() || has_objects(&parts)) {
-            return Ok(());
-        }
+    /// Returns the size of the file.
+    pub(super) fn add(&mut self, name: &str, file: &mut dyn Read) -> usize {
+        let last = name.rsplit('/').next().unwrap_or_default();
         let mut bytes = Vec::new();
         let read = file.take(FILE_BYTES).read_to_end(&mut bytes);
-        self.bytes += bytes.len();
-        if self.bytes > ALL_BYTES {
-            return Err(io::Error::other("it has more than 1 GiB of objects; dump one cluster"));
-        }
+        let size = bytes.len();
+        self.is_own |= ["index.html", completeness::FILE].contains(&last);
         let problem = match (read, last) {
             (Err(error), _) => Some(error.to_string()),
             (Ok(0), _) => Some("it is empty, or a link".to_owned()),
@@ -74,11 +68,67 @@ impl Contents {
                 .map(|saved| self.etcd.insert(saved.namespace.clone(), saved))
                 .err(),
             (_, completeness::FILE) => self.add_failures(&bytes).err(),
-            _ => self.side(&parts).add(last, bytes).err().map(|error| causes(&error)),
+            _ => self.management.add(last, bytes).err().map(|error| causes(&error)),
         };
         let name = if name.is_empty() { "the file" } else { name };
         self.unreadable.extend(problem.map(|problem| format!("{name}: {problem}")));
-        Ok(())
+        size
+    }
+
+    pub(super) fn merge(&mut self, mut other: Self) {
+        self.management.merge(other.management);
+        self.hosted.append(&mut other.hosted);
+        self.etcd.append(&mut other.etcd);
+        self.unreadable.append(&mut other.unreadable);
+        self.forbidden.append(&mut other.forbidden);
+        self.times.append(&mut other.times);
+        self.is_own |= other.is_own;
+    }
+
+    /// Adds the files of the hosted cluster with this name.
+    pub(super) fn merge_inside(&mut self, name: &str, mut inside: Self) {
+        self.hosted.insert(name.to_owned(), std::mem::take(&mut inside.management));
+        self.merge(inside);
+    }
+
+    /// Returns the namespace and the name of each `HostedCluster`.
+    pub(super) fn clusters(&self) -> Vec<&(String, String)> {
+        self.management.0.get("HostedCluster").into_iter().flat_map(BTreeMap::keys).collect()
+    }
+
+    /// Returns `true` if the files prove that the namespace of a cluster has no further node pools.
+    pub(super) fn has_all_pools(&self, plane: &str) -> bool {
+        let has = |kind| self.management.within(kind, plane).next().is_some();
+        if self.is_own {
+            let mut gaps = self.forbidden.iter().chain(&self.unreadable);
+            !gaps.any(|gap| gap.contains("nodepools"))
+        } else {
+            // Other dumps have no file for a kind without objects.
+            has("HostedControlPlane") && has("Deployment") && !has("MachineSet")
+        }
+    }
+
+    /// Returns `true` if these dumps were taken during this one.
+    pub(super) fn has_collected(&self, parts: [&Self; 2]) -> bool {
+        self.start().is_some_and(|start| {
+            let mut times = parts.into_iter().filter_map(Self::start);
+            times.all(|time| time.duration_since(start).abs() < COLLECTION)
+        })
+    }
+
+    /// Returns a key by which a newer dump is greater.
+    pub(super) fn age_key(&self) -> (Timestamp, Option<u64>) {
+        let versions = self.management.objects().filter_map(version_of);
+        (self.start().unwrap_or_else(|| self.newest_change()), versions.max())
+    }
+
+    fn start(&self) -> Option<Timestamp> {
+        let last = self.times.iter().max()?;
+        self.times.iter().copied().filter(|time| last.duration_since(*time) < COLLECTION).min()
+    }
+
+    fn newest_change(&self) -> Timestamp {
+        self.management.objects().flat_map(times_in).max().unwrap_or_default()
     }
 
     /// A list that was cut short looks whole, and may lack the very pod that fails.
@@ -103,35 +153,40 @@ impl Contents {
         (!self.forbidden.is_empty()).then(|| StatusNotice::new("dump", &text))
     }
 
-    fn side(&mut self, parts: &[&str]) -> &mut Side {
-        let parent = layout_start(parts).and_then(|start| parts[..start].last());
-        match parent.and_then(|folder| folder.strip_prefix("hostedcluster-")) {
-            Some(name) => self.hosted.entry(name.to_owned()).or_default(),
-            None => &mut self.management,
-        }
-    }
-
-    /// Returns the start of the dump, and a notice that says how it is known.
-    pub(super) fn time(&self) -> io::Result<(Timestamp, StatusNotice)> {
-        let kinds = ["HostedCluster", "ClusterOperator", "Node"];
+    /// Returns the time of the observation, whether it is known, and a notice about both.
+    pub(super) fn time(
+        &self,
+        given: Option<Timestamp>,
+    ) -> io::Result<(Timestamp, bool, StatusNotice)> {
+        let kinds = ["HostedCluster", "ClusterOperator", "Node", "NodePool"];
         if kinds.iter().all(|kind| self.management.all(kind).next().is_none()) {
             let first =
                 self.unreadable.first().map(|line| format!(" ({line})")).unwrap_or_default();
             return Err(io::Error::other(format!(
-                "it has no readable cluster{first}; give a dump or a must-gather, and unpack any inner archive"
+                "it has no readable cluster{first}; give a dump, a must-gather, or the output of `kubectl get hostedclusters,nodepools -A -o yaml`, and unpack any inner archive"
             )));
         }
-        let last = self.times.iter().copied().max().unwrap_or_default();
-        let start = self.times.iter().filter(|time| last.duration_since(**time) < COLLECTION).min();
-        let (time, how) = if let Some(start) = start {
-            (*start, "when the dump was taken")
+        let known = given.or_else(|| self.start());
+        let (time, how) = if let Some(time) = known {
+            (
+                time,
+                if given.is_some() {
+                    "the time that you have given"
+                } else {
+                    "when the dump was taken"
+                },
+            )
         } else {
-            let newest = self.management.objects().flat_map(times_in).max().unwrap_or_default();
+            let newest = self.newest_change();
             // The newest change is often the fault itself, and must outlast its grace time.
             let later = newest.checked_add(SignedDuration::from_mins(16)).unwrap_or(newest);
             (later, "16 minutes after the newest change, because the files have no time")
         };
-        Ok((time, StatusNotice::new("dump", &format!("judged at {time:.0}, {how}"))))
+        Ok((
+            time,
+            known.is_some(),
+            StatusNotice::new("dump", &format!("judged at {time:.0}, {how}")),
+        ))
     }
 }
 
@@ -145,15 +200,27 @@ impl Side {
             if group == "machine.openshift.io" || (object.kind() == "Node" && group.contains('.')) {
                 continue;
             }
-            let edits = value.pointer_mut("/metadata/managedFields").and_then(Value::as_array_mut);
-            for edit in edits.into_iter().flatten().filter_map(Value::as_object_mut) {
-                edit.remove("fieldsV1");
-            }
+            drop_unjudged(&mut value, object.kind());
             let key =
                 (text(&value["metadata"]["namespace"]).to_owned(), name_of(&value).to_owned());
-            self.0.entry(object.kind().to_owned()).or_default().insert(key, value);
+            self.keep_newer(object.kind(), key, value);
         }
         Ok(())
+    }
+
+    fn merge(&mut self, other: Self) {
+        for (kind, objects) in other.0 {
+            for (key, object) in objects {
+                self.keep_newer(&kind, key, object);
+            }
+        }
+    }
+
+    fn keep_newer(&mut self, kind: &str, key: (String, String), object: Value) {
+        let all = self.0.entry(kind.to_owned()).or_default();
+        if all.get(&key).is_none_or(|known| version_of(known) <= version_of(&object)) {
+            all.insert(key, object);
+        }
     }
 
     pub(super) fn objects(&self) -> impl Iterator<Item = &Value> {
@@ -182,6 +249,41 @@ impl Side {
     }
 }
 
+fn version_of(object: &Value) -> Option<u64> {
+    text(&object["metadata"]["resourceVersion"]).parse().ok()
+}
+
+/// Removes the large parts of an object that no judgement reads.
+fn drop_unjudged(object: &mut Value, kind: &str) {
+    let mut keep = |path: &str, is_kept: &dyn Fn(&str) -> bool| {
+        let all = match object.pointer_mut(path) {
+            Some(Value::Array(all)) => &mut all[..],
+            Some(one) => std::slice::from_mut(one),
+            None => return,
+        };
+        for fields in all.iter_mut().filter_map(Value::as_object_mut) {
+            // A map keeps its capacity, unless it is built anew.
+            *fields = std::mem::take(fields).into_iter().filter(|(key, _)| is_kept(key)).collect();
+        }
+    };
+    keep("/metadata/annotations", &|key| !key.ends_with("/last-applied-configuration"));
+    keep("/metadata/managedFields", &|key| key != "fieldsV1");
+    match kind {
+        "Pod" => {
+            keep("/metadata", &|key| key != "managedFields");
+            keep("/spec", &|key| ["nodeName", "priority", "volumes"].contains(&key));
+            let volumes = object.pointer_mut("/spec/volumes").and_then(Value::as_array_mut);
+            if let Some(volumes) = volumes {
+                let kinds = ["persistentVolumeClaim", "emptyDir"];
+                volumes.retain(|volume| kinds.iter().any(|kind| volume.get(kind).is_some()));
+            }
+        }
+        "Deployment" => keep("/spec", &|key| key != "template"),
+        "Node" => keep("/status", &|key| key != "images"),
+        _ => {}
+    }
+}
+
 pub(super) fn lacking<T>() -> Seen<T> {
     Seen::Absent(LACKING.to_owned())
 }
@@ -203,49 +305,6 @@ pub(super) fn typed<'a, K: DeserializeOwned>(
         read.map_err(|error| unreadable.push(line(error))).ok()
     };
     objects.filter_map(convert).collect()
-}
-
-fn layout_start(parts: &[&str]) -> Option<usize> {
-    parts.iter().position(|part| ["namespaces", "cluster-scoped-resources"].contains(part))
-}
-
-/// Decides by the path, because most files of a dump are not needed.
-fn has_objects(parts: &[&str]) -> bool {
-    let Some((stem, "yaml" | "yml" | "json")) = parts.last().and_then(|file| file.rsplit_once('.'))
-    else {
-        return false;
-    };
-    // The tar of macOS adds a hidden file for each one.
-    if stem.starts_with('.') || parts.contains(&"external-infra-clusters") {
-        return false;
-    }
-    let (namespace, group, resource) = match layout_start(parts).map(|start| &parts[start..]) {
-        None => return parts.len() == 1 && !stem.starts_with("aggregated-discovery"),
-        Some(["namespaces", _, _]) => return true,
-        Some(["namespaces", namespace, group, resource, ..]) => (*namespace, *group, *resource),
-        Some(["cluster-scoped-resources", group, resource, ..]) => ("", *group, *resource),
-        Some(_) => return false,
-    };
-    let resource = resource.split('.').next().unwrap_or_default();
-    (namespace, resource) == ("openshift-ingress", "secrets") || is_needed(group, resource)
-}
-
-fn is_needed_request(path: &str) -> bool {
-    let parts = path.split('/').skip_while(|part| part.starts_with("hostedcluster-"));
-    match parts.collect::<Vec<_>>()[..] {
-        ["api", group, .., resource] | ["apis", group, _, .., resource] => {
-            !group.ends_with("metrics.k8s.io") && is_needed(group, resource)
-        }
-        // The discovery of an aggregated API often fails, and no status needs its objects.
-        ["apis", group, _] => is_needed(group, "") || GROUPS.split(' ').any(|own| own == group),
-        _ => true,
-    }
-}
-
-fn is_needed(group: &str, resource: &str) -> bool {
-    group.ends_with("cluster.x-k8s.io")
-        || group.starts_with("capi-provider.")
-        || RESOURCES.split(' ').any(|wanted| wanted == resource)
 }
 
 /// Reads Go's `2026-10-29 11:40:00.1 +0100 CET m=+0.15`, or the summary of our `index.html`.

@@ -14,6 +14,7 @@ use crate::incidents::webhooks::{self, Backend, Webhook};
 use crate::incidents::{Incident, operators, requests};
 use crate::runtime::read::user_view::{INGRESS, ingress_certificate, ingress_secret};
 use crate::runtime::status::operands::{self, Operands};
+use crate::runtime::status::retries::Retry;
 use crate::runtime::status::user_view::expected_nodes;
 use crate::runtime::status::{ClusterObservation, Seen, UserView};
 
@@ -22,6 +23,7 @@ const REQUEST: &str = "CertificateSigningRequest";
 pub(super) fn add_to(
     seen: &mut ClusterObservation,
     side: &Side,
+    has_whole_lists: bool,
     unreadable: &mut Vec<String>,
     now: Timestamp,
 ) {
@@ -32,9 +34,20 @@ pub(super) fn add_to(
         found.add(&namespace, &typed(side.within("Pod", &namespace), unreadable), now);
     }
     seen.reports.operands = Seen::Read(Arc::new(found));
+    seen.reports.hosted_retries =
+        Seen::Read(side.all("Event").filter_map(|event| Retry::of(event, now)).collect());
     seen.requests = copies(side, REQUEST);
-    seen.webhooks = webhooks(side);
-    seen.user_view = Seen::Read(Arc::new(user_view(side, expected_nodes(&seen.pools), now)));
+    seen.webhooks = match webhooks(side) {
+        // Other dumps have only the webhooks of cluster operators.
+        Seen::Read(some) if !has_whole_lists && webhooks::judge(&some).is_empty() => lacking(),
+        all => all,
+    };
+    let mut view = user_view(side, expected_nodes(&seen.pools), now);
+    // The same holds for aggregated APIs.
+    if !has_whole_lists && view.failed_apis.get().is_some_and(Vec::is_empty) {
+        view.failed_apis = lacking();
+    }
+    seen.user_view = Seen::Read(Arc::new(view));
 }
 
 /// Judges the must-gather of a cluster whose `HostedCluster` is not at hand.

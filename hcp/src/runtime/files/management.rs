@@ -13,13 +13,14 @@ use super::contents::{Contents, LACKING, Side, lacking, typed};
 use super::inside;
 use crate::incidents::evidence::Warnings;
 use crate::incidents::placement::Nodes;
-use crate::incidents::words::{name_of, some_of, text};
+use crate::incidents::words::{condition, name_of, some_of, text};
 use crate::pool_diagnosis::redacted;
 use crate::runtime::cluster::Cluster;
 use crate::runtime::status::fleet::{NotablePods, Operators, Surroundings};
 use crate::runtime::status::observation::Details;
 use crate::runtime::status::problem::{Problem, Scope};
-use crate::runtime::status::{ClusterObservation, FleetObservation, Part, Seen};
+use crate::runtime::status::retries::{OF_POOLS, Retry};
+use crate::runtime::status::{ClusterObservation, FleetObservation, Part, Seen, objects};
 
 pub(super) fn observe(contents: &Contents, now: Timestamp) -> FleetObservation {
     let (side, mut unreadable) = (&contents.management, contents.unreadable.clone());
@@ -32,9 +33,12 @@ pub(super) fn observe(contents: &Contents, now: Timestamp) -> FleetObservation {
     let around = surroundings(side, &mut unreadable, now);
     let mut problems = Vec::new();
     if clusters.is_empty() {
-        let text = "the files have no HostedCluster, so only cluster operators, nodes, APIs and \
+        let text = "the files have no HostedCluster, so only cluster operators, nodes, pools, APIs and \
                     webhooks were judged; get a dump from the management cluster";
         problems.push(Problem::finding(Scope::Files, text));
+        for pool in typed(side.all("NodePool"), &mut unreadable) {
+            problems.extend(objects::of_lone_pool(&pool, now));
+        }
         problems.extend(inside::incidents(side, now).into_iter().map(Problem::incident));
     }
     let mut fleet = FleetObservation::new(clusters, pools, &around, problems, true);
@@ -46,7 +50,11 @@ pub(super) fn observe(contents: &Contents, now: Timestamp) -> FleetObservation {
             side.all("HostedCluster").filter(|other| name_of(other) == name).count() == 1;
         let hosted = contents.hosted.get(&name).filter(|_| is_unique).unwrap_or(&nothing);
         add_control_plane(seen, contents);
-        inside::add_to(seen, hosted, &mut unreadable, now);
+        let namespace = seen.cluster.namespace().unwrap_or_default();
+        let events = side.within("Event", &namespace).filter(|event| event["reason"] == OF_POOLS);
+        seen.reports.pool_retries =
+            Seen::Read(events.filter_map(|event| Retry::of(event, now)).collect());
+        inside::add_to(seen, hosted, contents.is_own, &mut unreadable, now);
         let diagnoses = diagnose_pools(seen, side, hosted, &mut unreadable, now);
         seen.reports.details =
             Some(Arc::new(Details { listing: None, diagnoses, actions: lacking() }));
@@ -61,7 +69,8 @@ pub(super) fn observe(contents: &Contents, now: Timestamp) -> FleetObservation {
 fn surroundings(side: &Side, unreadable: &mut Vec<String>, now: Timestamp) -> Surroundings {
     let (mut pods, mut nodes, mut warnings) =
         (NotablePods::default(), Nodes::default(), Warnings::default());
-    for pod in typed(side.all("Pod"), unreadable) {
+    // One at a time, because a typed pod is large.
+    for pod in side.all("Pod").flat_map(|pod| typed(std::iter::once(pod), unreadable)) {
         pods.apply(&pod, now);
     }
     side.all("Node").for_each(|node| nodes.add(node));
@@ -94,6 +103,13 @@ fn add_control_plane(seen: &mut ClusterObservation, contents: &Contents) {
     if side.within("Pod", plane).next().is_none() {
         seen.pods = lacking();
     }
+    seen.reports.is_from_files = true;
+    seen.reports.lacks_pools = seen.pools.is_empty() && !contents.has_all_pools(plane);
+    // The status of the HostedCluster is only a copy, and stays behind if its update is refused.
+    seen.reports.api_is_stopped |= side.get("Deployment", plane, "kube-apiserver").is_none()
+        && side.within("HostedControlPlane", plane).any(|found| {
+            condition(found, "KubeAPIServerAvailable").is_some_and(|api| api["status"] == "False")
+        });
     if let Some(saved) = contents.etcd.get(plane) {
         saved.add_to(seen, LACKING);
     }
@@ -114,7 +130,7 @@ fn add_control_plane(seen: &mut ClusterObservation, contents: &Contents) {
     let parts = [
         (Part::Etcd, seen.etcd.is_some()),
         (Part::Operators, has_operators),
-        (Part::NodePools, !seen.pools.is_empty()),
+        (Part::NodePools, !seen.reports.lacks_pools),
     ];
     let missing = parts.into_iter().filter(|(_, is_there)| !is_there);
     seen.reports.gaps = missing.filter_map(|(part, _)| lacking::<()>().gap(part)).collect();

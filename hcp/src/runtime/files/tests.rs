@@ -1,3 +1,5 @@
+mod evidence;
+
 use std::io::Write as _;
 
 use flate2::write::GzEncoder;
@@ -17,11 +19,25 @@ const TIMES: &str = "2026-01-01 00:00:00 +0000 UTC\n2026-03-01 13:00:00 +0100 CE
 
 /// Returns a must-gather with a healthy cluster and these files.
 fn tar_of(files: &[(&str, &str)]) -> Vec<u8> {
-    let (mut tar, prod) = (tar::Builder::new(Vec::new()), json!(cluster(|_| ())).to_string());
-    for (name, text) in [("timestamp", TIMES), (CLUSTER, &prod)].iter().chain(files) {
+    let prod = prod(|_| ());
+    archive("must-gather/image/", &[&[("timestamp", TIMES), (CLUSTER, &prod)], files].concat())
+}
+
+/// Returns the healthy cluster and its pools, after a change of their list.
+fn prod(change: impl FnOnce(&mut serde_json::Value)) -> String {
+    let fleet = hcp_core::upgrade::Fleet::from_yaml(crate::incidents::tests::SAMPLE).unwrap();
+    let pools = fleet.clusters().next().unwrap().node_pools;
+    let mut items = json!([cluster(|_| ()), pools[0], pools[1]]);
+    change(&mut items);
+    json!({ "kind": "List", "items": items }).to_string()
+}
+
+fn archive(top: &str, files: &[(&str, &str)]) -> Vec<u8> {
+    let mut tar = tar::Builder::new(Vec::new());
+    for (name, text) in files {
         let mut header = tar::Header::new_gnu();
         header.set_size(text.len() as u64);
-        tar.append_data(&mut header, format!("must-gather/image/{name}"), text.as_bytes()).unwrap();
+        tar.append_data(&mut header, format!("{top}{name}"), text.as_bytes()).unwrap();
     }
     tar.into_inner().unwrap()
 }

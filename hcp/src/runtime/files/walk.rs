@@ -1,7 +1,7 @@
 //! Visits the files of a folder or an archive.
 
 use std::fs::{self, File};
-use std::io::{self, BufRead as _, BufReader, Read};
+use std::io::{self, BufReader, Read};
 use std::path::Path;
 
 use flate2::bufread::MultiGzDecoder;
@@ -25,14 +25,26 @@ pub(super) fn walk(path: &Path, visit: Visit<'_>) -> io::Result<()> {
     if path.is_dir() {
         return folder(path, "", &mut counted);
     }
-    let mut file = BufReader::new(File::open(path)?);
-    match file.fill_buf()? {
-        [0x1f, 0x8b, ..] => archive(&mut MultiGzDecoder::new(file), &mut counted),
-        head if head.get(257..262) == Some(b"ustar") => archive(&mut file, &mut counted),
+    if path == Path::new("-") {
+        stream(&mut io::stdin().lock(), true, &mut counted)
+    } else {
+        stream(&mut File::open(path)?, true, &mut counted)
+    }
+}
+
+fn stream(source: &mut dyn Read, may_be_packed: bool, visit: Visit<'_>) -> io::Result<()> {
+    let mut head = Vec::new();
+    source.take(512).read_to_end(&mut head)?;
+    let mut all = BufReader::new(head.as_slice().chain(source));
+    match head.as_slice() {
+        [0x1f, 0x8b, ..] if may_be_packed => stream(&mut MultiGzDecoder::new(all), false, visit),
         [b'P', b'K', 3, 4, ..] | [0xfd, b'7', ..] | [0x28, 0xb5, ..] | [b'B', b'Z', b'h', ..] => {
             Err(io::Error::other("only .tar and .tar.gz are read; unpack it, and give the folder"))
         }
-        _ => counted("", &mut file),
+        // UTF-16 has zero bytes, too.
+        [0xff | 0xfe, ..] => visit("", &mut all),
+        _ if head.len() == 512 && head.contains(&0) => archive(&mut all, visit),
+        _ => visit("", &mut all),
     }
 }
 

@@ -18,7 +18,14 @@ const METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-
 /// The page loads nothing from other addresses, and runs no script that an object could bring.
 const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src data:; form-action 'self'; base-uri 'none'";
 
-pub(crate) struct Routes {
+/// The source of the answers.
+pub(crate) enum Routes {
+    Live(Box<Live>),
+    /// The status of a dump, which does not change.
+    Files(Box<FleetStatus>),
+}
+
+pub(crate) struct Live {
     pub(crate) board: Arc<Board>,
     pub(crate) registry: Registry,
     /// The way to the details of one cluster.
@@ -30,9 +37,9 @@ impl Routes {
         let filter = Filter::parse(uri.query().unwrap_or_default());
         let path: Vec<_> = uri.path().split('/').skip(1).collect();
         match path[..] {
-            [""] => ok(HTML, page::fleet(&self.board.observe().judge(SystemClock.now()), &filter)),
+            [""] => ok(HTML, page::fleet(&self.fleet(), &filter)),
             ["status.json"] => {
-                let mut fleet = self.board.observe().judge(SystemClock.now());
+                let mut fleet = self.fleet();
                 fleet.clusters.retain(|cluster| filter.matches(cluster));
                 json(&fleet)
             }
@@ -48,15 +55,20 @@ impl Routes {
             ["page.css"] => ok("text/css", include_str!("page/page.css")),
             ["page.js"] => ok("text/javascript", include_str!("page/page.js")),
             ["metrics"] => {
+                let Self::Live(live) = self else {
+                    return response(StatusCode::NOT_FOUND, TEXT, "a dump has no metrics\n");
+                };
                 let mut text = String::new();
-                encode(&mut text, &self.registry)
+                encode(&mut text, &live.registry)
                     .map_or_else(|error| failed(&error), |()| ok(METRICS, text))
             }
-            ["readyz"] if !self.board.is_complete() => response(
-                StatusCode::SERVICE_UNAVAILABLE,
-                TEXT,
-                "the hosted clusters or node pools are not read yet; see /\n",
-            ),
+            ["readyz"] if matches!(self, Self::Live(live) if !live.board.is_complete()) => {
+                response(
+                    StatusCode::SERVICE_UNAVAILABLE,
+                    TEXT,
+                    "the hosted clusters or node pools are not read yet; see /\n",
+                )
+            }
             ["livez" | "readyz"] => ok(TEXT, "ok\n"),
             _ => response(
                 StatusCode::NOT_FOUND,
@@ -72,17 +84,34 @@ impl Routes {
         name: &str,
         show: fn(&FleetStatus) -> Response<String>,
     ) -> Response<String> {
-        let Some(mut fleet) = self.board.observe_one(namespace, name) else {
+        let Some(fleet) = self.one(namespace, name).await else {
             return response(
                 StatusCode::NOT_FOUND,
                 TEXT,
                 "this hosted cluster is unknown; see / for all\n",
             );
         };
-        for cluster in &mut fleet.clusters {
-            self.inspection.add_to(cluster).await;
+        show(&fleet)
+    }
+
+    fn fleet(&self) -> FleetStatus {
+        match self {
+            Self::Live(live) => live.board.observe().judge(SystemClock.now()),
+            Self::Files(fleet) => (**fleet).clone(),
         }
-        show(&fleet.judge(SystemClock.now()))
+    }
+
+    async fn one(&self, namespace: &str, name: &str) -> Option<FleetStatus> {
+        let Self::Live(live) = self else {
+            let mut fleet = self.fleet();
+            fleet.clusters.retain(|found| found.cluster == format!("{namespace}/{name}"));
+            return (!fleet.clusters.is_empty()).then_some(fleet);
+        };
+        let mut fleet = live.board.observe_one(namespace, name)?;
+        for cluster in &mut fleet.clusters {
+            live.inspection.add_to(cluster).await;
+        }
+        Some(fleet.judge(SystemClock.now()))
     }
 }
 

@@ -21,6 +21,7 @@ use crate::incidents::Reason;
 use crate::runtime::Error;
 use crate::runtime::cluster::Cluster;
 use crate::runtime::status::observation::Details;
+use crate::runtime::status::retries::{OF_LOAD_BALANCERS, OF_POOLS};
 use crate::runtime::status::user_view::expected_nodes;
 use crate::runtime::status::{ClusterObservation, ProblemStatus, Seen, operands};
 
@@ -91,6 +92,10 @@ impl Inspection {
         let statuses = known.node_pools.into_iter();
         let waiting: Vec<_> =
             statuses.filter(|pool| !pool.is_settled()).map(|pool| pool.name).collect();
+        if !waiting.is_empty() {
+            seen.reports.pool_retries =
+                self.within(1, events::retries(client, Some(&cluster.namespace), OF_POOLS)).await;
+        }
         let diagnoses =
             pools::diagnoses(client, &hosted, &cluster.namespace, &waiting, self.step * 2).boxed();
         let Some(api) = hosted.get() else {
@@ -100,11 +105,12 @@ impl Inspection {
             return diagnoses.await;
         };
         let found;
-        (found, seen.operators, seen.requests, seen.webhooks) = tokio::join!(
+        (found, seen.operators, seen.requests, seen.webhooks, seen.reports.hosted_retries) = tokio::join!(
             diagnoses,
             self.within(2, inside::operators(api)),
             self.within(2, inside::requests(api)),
             self.within(2, inside::webhooks(api)),
+            self.within(2, events::retries(api, None, OF_LOAD_BALANCERS)),
         );
         let failing = operands::namespaces(&seen.operators);
         seen.reports.operands = self.within(1, inside::operands(api, failing)).await;

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use hcp_etcd::{Clock as _, SystemClock};
 use k8s_openapi::api::core::v1::Event;
 use kube::Client;
 use kube::api::{Api, ListParams};
@@ -11,7 +12,9 @@ use super::objects::{each, resource};
 use crate::events::COMPONENT;
 use crate::incidents::evidence::Warnings;
 use crate::incidents::words::text;
+use crate::runtime::Error;
 use crate::runtime::cluster::Cluster;
+use crate::runtime::status::retries::Retry;
 use crate::runtime::status::{ActionStatus, Seen};
 
 /// The highest number of namespaces that are listed one by one. A list of all is expensive.
@@ -30,6 +33,19 @@ pub(crate) async fn read(client: &Client, cluster: &Cluster) -> kube::Result<Vec
         })
     });
     Ok(actions.collect())
+}
+
+/// Returns the lasting failures that Events with this reason report.
+pub(super) async fn retries(
+    client: &Client,
+    namespace: Option<&str>,
+    reason: &str,
+) -> Result<Vec<Retry>, Error> {
+    let (mut found, which) =
+        (Vec::new(), ListParams::default().fields(&format!("reason={reason}")));
+    let mut add = |event: &serde_json::Value| found.extend(Retry::of(event, SystemClock.now()));
+    each(client, namespace, &resource("v1", "Event"), &which, &mut add).await?;
+    Ok(found)
 }
 
 /// Returns the Warning events of these namespaces.

@@ -59,13 +59,12 @@ pub(crate) fn scope() -> Scope {
 }
 
 /// Finds the operators without a ready pod. That of a control plane computes `Available` and
-/// `Degraded` of its cluster. It does not while it is paused, so then the API servers are read too.
-pub(crate) async fn read(client: &Client, has_paused_cluster: bool) -> kube::Result<Operators> {
+/// `Degraded` of its cluster. Those conditions can be stale, so the API servers are read too.
+pub(crate) async fn read(client: &Client) -> kube::Result<Operators> {
     let operators = named(client, "operator").await?;
     let hypershift_is_down = operators.iter().filter(|found| is_hypershift(found)).all(is_down);
     let unattended = down(client, "control-plane-operator").await?;
-    let stopped_apis =
-        if has_paused_cluster { down(client, "kube-apiserver").await? } else { BTreeSet::new() };
+    let stopped_apis = down(client, "kube-apiserver").await?;
     Ok(Operators { hypershift_is_down, unattended, stopped_apis })
 }
 

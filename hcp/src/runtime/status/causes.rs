@@ -50,6 +50,7 @@ fn depth(problem: &Problem, is_in_runbook: bool) -> u8 {
         (_, Reason::Paused) if is_in_runbook => 0,
         (
             ProblemKind::PullSecret
+            | ProblemKind::HeldMachines
             | ProblemKind::Incident(Topic::Certificate { .. } | Topic::Space | Topic::FullVolume),
             _,
         ) => 1,
@@ -87,13 +88,22 @@ fn explains(cause: &Problem, effect: &Problem, is_in_runbook: bool) -> bool {
             follows(topic, cause.reason, effect)
                 && !(is_in_runbook && effect.reason == Reason::Paused)
         }
+        (ProblemKind::HeldMachines, _) if matches!(&effect.kind, ProblemKind::StuckPool(ids) if ids.contains(&"held-by-restore")) => {
+            true
+        }
         (ProblemKind::PullSecret, _) => needs_pull_secret(effect),
         (_, Reason::EtcdSlow | Reason::ApiNotReady) => is_of_requests,
         (_, Reason::NodePool) if has_topic(effect, &Topic::HostedNodes) => {
             cause.kind != ProblemKind::UnknownPool
         }
         (_, Reason::Paused) => is_in_runbook && only_follows_api(effect),
-        (_, Reason::EtcdDown) => is_of_outage || only_follows_api(effect),
+        // The check of the connection writes its result through the API.
+        (_, Reason::EtcdDown) => {
+            is_of_outage
+                || only_follows_api(effect)
+                || quotes_full_etcd(effect)
+                || effect.quotes("ControlPlaneConnectionAvailable")
+        }
         (_, Reason::EtcdDegraded) => {
             shows(effect, ETCD_RECOVERY_ACTIVE)
                 || (shows(effect, DEGRADED) && names(effect, "etcd"))
@@ -203,6 +213,19 @@ pub(super) fn of_pull_secret(cluster: &HostedCluster, problems: &[Problem]) -> O
     let text = format!("a registry refuses spec.pullSecret; put valid credentials into {secret}");
     let found = Problem::finding(Scope::Whole, text).because(first.reason);
     Some(Problem { kind: ProblemKind::PullSecret, ..found.at(secret, NextAction::InspectObject) })
+}
+
+/// Returns the cause of the problems that quote the refusal of a full etcd, for want of a diagnosis.
+pub(super) fn of_full_etcd(problems: &[Problem]) -> Option<Problem> {
+    let text = "its clients report that the quota is reached, so etcd refuses all writes";
+    problems
+        .iter()
+        .any(quotes_full_etcd)
+        .then(|| Problem::finding(Scope::Etcd, text).because(Reason::EtcdDown))
+}
+
+fn quotes_full_etcd(problem: &Problem) -> bool {
+    problem.text.contains("mvcc: database space exceeded")
 }
 
 fn needs_pull_secret(problem: &Problem) -> bool {

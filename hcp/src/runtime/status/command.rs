@@ -69,6 +69,7 @@ pub(crate) fn of(problem: &ProblemStatus, subject: Option<&Subject<'_>>) -> Opti
         NextAction::InspectCluster => ("status", Vec::new()),
         NextAction::MeasureEtcd => ("status", vec!["--usage".to_owned()]),
         NextAction::TryAddress => ("status", vec!["--address".to_owned()]),
+        NextAction::ReleaseMachines => ("remedy release-machines", Vec::new()),
         NextAction::MaintainEtcd => ("etcd maintain", Vec::new()),
         NextAction::InspectEtcd => ("etcd status", Vec::new()),
         NextAction::RepairEtcd => ("etcd repair", Vec::new()),

@@ -59,7 +59,7 @@ pub(crate) struct Operators {
     pub(crate) hypershift_is_down: bool,
     /// The control-plane namespaces whose operator does not run.
     pub(crate) unattended: BTreeSet<String>,
-    /// The namespaces whose API server does not run. They are read only if a cluster is paused.
+    /// The namespaces whose API server does not run.
     pub(crate) stopped_apis: BTreeSet<String>,
 }
 
@@ -100,14 +100,14 @@ impl FleetObservation {
         }
         let clusters = clusters.into_iter().map(|cluster| {
             let Cluster { id, control_plane, .. } = Cluster::of(&cluster);
-            let is_paused = cluster.spec.paused_until.is_some();
+            let should_serve = objects::should_serve(&cluster);
             let mut seen = ClusterObservation::new(cluster, pools.remove(&id).unwrap_or_default());
             seen.nodes = around.nodes.clone();
             seen.reports.volumes = around.volumes.clone();
             seen.reports.freshness = freshness;
             seen.reports.operator_is_down = around.operators.unattended.contains(&control_plane);
             seen.reports.api_is_stopped =
-                is_paused && around.operators.stopped_apis.contains(&control_plane);
+                should_serve && around.operators.stopped_apis.contains(&control_plane);
             seen
         });
         let clusters = clusters.collect();

@@ -7,6 +7,7 @@ use hcp_core::upgrade::rollout::RolloutState;
 
 use super::observation::{ClusterObservation, Details, VolumeSpace};
 use super::problem::{Problem, Scope};
+use super::retries::Retry;
 use super::row::{EtcdWatch, Row};
 use super::seen::{NotChecked, Omission, Part, Seen};
 use super::{ClusterStatus, RECENT_ACTIONS, StatusNotice, backups, causes, etcd, objects};
@@ -22,8 +23,12 @@ impl ClusterObservation {
     /// lose their secrets. This is a pure function.
     #[must_use]
     pub fn judge(&self, now: Timestamp) -> ClusterStatus {
-        let mut row =
-            Row::new(&self.cluster, &self.pools, now).with_freshness(self.reports.freshness);
+        let pools = (!self.reports.lacks_pools).then_some(&self.pools[..]);
+        let mut row = Row::new(&self.cluster, pools, now).with_freshness(self.reports.freshness);
+        if let Some(are_down) = self.user_view.get().and_then(|view| view.nodes.get()?.all_fail()) {
+            row.no_node_serves = are_down;
+        }
+        row.is_from_files = self.reports.is_from_files;
         self.add_etcd(&mut row, now);
         self.add_reports(&mut row, now);
         if let Some(details) = &self.reports.details {
@@ -34,10 +39,33 @@ impl ClusterObservation {
         } else {
             let incidents = [self.of_control_plane(&row, now), self.of_inside(&row, now)];
             row.problems.extend(incidents.into_iter().flatten().map(Problem::incident));
+            for retry in self.retries().filter_map(Seen::get).flatten() {
+                row.problems.extend(retry.problem(&row));
+            }
             row.problems.extend(causes::of_pull_secret(&self.cluster, &row.problems));
+            if self.etcd.is_none() {
+                row.problems.extend(causes::of_full_etcd(&row.problems));
+            }
         }
         row.status.not_checked = self.gaps(&row);
+        if self.reports.lacks_time && self.has_unfinished_work(&row) {
+            let why = "the files have no time; give the time at which they were collected";
+            row.status.not_checked.extend(Seen::<()>::Absent(why.to_owned()).gap(Part::Deadlines));
+            row.lacks_evidence = true;
+        }
+
         row.finish()
+    }
+
+    fn retries(&self) -> impl Iterator<Item = &Seen<Vec<Retry>>> {
+        [&self.reports.pool_retries, &self.reports.hosted_retries].into_iter()
+    }
+
+    fn has_unfinished_work(&self, row: &Row) -> bool {
+        let metadata = self.pools.iter().map(|pool| &pool.metadata).chain([&self.cluster.metadata]);
+        !(row.rollout.is_finished() || row.waits_for_nodes)
+            || row.status.node_pools.iter().any(|pool| !pool.is_settled())
+            || metadata.into_iter().any(|found| found.deletion_timestamp.is_some())
     }
 
     fn add_etcd(&self, row: &mut Row, now: Timestamp) {
@@ -168,8 +196,12 @@ impl ClusterObservation {
         // Without nodes, no operator and no webhook has a pod.
         if !row.waits_for_nodes {
             let operators = self.operators.get();
-            let mut failing =
-                operators.and_then(|all| operators::judge(&self.cluster, &row.rollout, all, now));
+            let mut failing = operators.and_then(|all| {
+                let is_late = row.status.version.is_none() && row.has_had_nodes;
+                operators::judge(&self.cluster, &row.rollout, all, now).or_else(|| {
+                    operators::failing(all, None, operators::GRACE, now).filter(|_| is_late)
+                })
+            });
             if let Some((incident, operands)) = failing.as_mut().zip(self.reports.operands.get()) {
                 operands.explain(incident, now);
             }
@@ -242,7 +274,11 @@ impl ClusterObservation {
             self.operators.gap(Part::ClusterOperators),
             self.requests.gap(Part::NodeRequests),
             self.webhooks.gap(Part::Webhooks),
-            self.reports.operands.gap(Part::Causes).filter(|gap| gap.cause != Omission::NotAsked),
+            self.retries()
+                .map(|seen| seen.gap(Part::Causes))
+                .chain([self.reports.operands.gap(Part::Causes)])
+                .flatten()
+                .find(|gap| gap.cause != Omission::NotAsked),
             self.user_view.gap(Part::UserView),
             self.address.gap(Part::Address),
         ];

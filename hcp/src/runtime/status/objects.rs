@@ -12,7 +12,7 @@ use hcp_core::conditions::names::node_pool_conditions::{ALL_MACHINES_READY, ALL_
 use hcp_core::conditions::{Condition, ConditionStatus, find};
 use hcp_core::jiff::Timestamp;
 use hcp_core::kube::{Resource, ResourceExt as _};
-use hcp_core::pause::{MARKER_ANNOTATION, Marker};
+use hcp_core::pause::{HELD_NODES_ANNOTATION, MARKER_ANNOTATION, Marker};
 use hcp_core::platform::PlatformType;
 use hcp_core::upgrade::rollout::{
     Phase, RolloutPolicy, RolloutState, Stuck, cluster_rollout, pool_rollout, waits_for_nodes,
@@ -23,7 +23,7 @@ use hcp_nodepool::rollout::{Strategy, Update};
 use serde_json::json;
 
 use super::notice::StatusNotice;
-use super::problem::{Problem, Scope};
+use super::problem::{Problem, ProblemKind, Scope};
 use crate::NextAction;
 use crate::incidents::words::{control_plane_of, missing_object};
 use crate::incidents::{ObjectName, Reason};
@@ -31,6 +31,9 @@ use crate::run_id::RUN;
 
 /// The time after which a bad condition needs attention. Many end by themselves.
 const CONDITION_GRACE: Duration = Duration::from_secs(10 * 60);
+
+/// The time that the operators of a new cluster get after its nodes are ready.
+const OPERATORS_START: Duration = Duration::from_secs(30 * 60);
 
 /// The same for an operator that fails before the first version. A single conflict also sets that condition.
 const START_GRACE: Duration = Duration::from_secs(60);
@@ -54,9 +57,10 @@ pub(crate) struct ClusterView<'a> {
 }
 
 impl<'a> ClusterView<'a> {
+    /// `pools` is `None` if they were not read.
     pub(crate) fn new(
         cluster: &'a HostedCluster,
-        pools: &'a [Arc<NodePool>],
+        pools: Option<&'a [Arc<NodePool>]>,
         now: Timestamp,
     ) -> Self {
         let policy = RolloutPolicy::default();
@@ -64,8 +68,9 @@ impl<'a> ClusterView<'a> {
         let version = version
             .and_then(|version| version.history().iter().find(|update| update.is_completed()));
         let rollout = cluster_rollout(cluster, None, &policy, now).state;
-        let pools = pools.iter().map(|pool| &**pool);
-        let waits_for_nodes = waits_for_nodes(&rollout, cluster, pools.clone());
+        let has_pools = pools.is_some();
+        let pools = pools.into_iter().flatten().map(|pool| &**pool);
+        let waits_for_nodes = has_pools && waits_for_nodes(&rollout, cluster, pools.clone());
         let rollout = match rollout {
             // No rollout is running, so none is stuck.
             RolloutState::Stuck(Stuck { phase: Phase::Unhealthy, why: Some(why), .. }) => {
@@ -119,6 +124,7 @@ impl<'a> ClusterView<'a> {
                 .map(|text| Problem::finding(Scope::Whole, text).because(Reason::SlowDeletion)),
         );
         problems.extend(self.pools.iter().flat_map(|(pool, state)| of_pool(pool, state, self.now)));
+        problems.extend(held_machines(self.cluster));
         problems.extend(unreadable_records(self.cluster));
         if let Some(pause) = of_pause(self.cluster) {
             problems.retain(|problem| !problem.quotes(RECONCILIATION_ACTIVE));
@@ -137,6 +143,20 @@ impl<'a> ClusterView<'a> {
             stages.find(|stage| stage.status == ConditionStatus::False && self.version.is_none());
         let open = open.map(|stage| format!("the installation waits: {stage}"));
         advice.chain(open.map(|text| StatusNotice::new("installation", &text))).collect()
+    }
+
+    /// Returns `true` if the cluster has had its nodes for so long that its operators should work.
+    pub(super) fn has_had_nodes(&self) -> bool {
+        let is_ready = |pool: &NodePool| {
+            pool.status.as_ref().and_then(|status| status.replicas).is_some_and(|count| count > 0)
+                && find(pool.conditions(), "Ready").is_some_and(|ready| {
+                    ready.status == ConditionStatus::True
+                        && ready.may_have_lasted(OPERATORS_START, self.now)
+                })
+        };
+        let mut wanted =
+            self.pools.iter().filter(|(pool, _)| pool.spec.replicas != Some(0)).peekable();
+        wanted.peek().is_some() && wanted.all(|(pool, _)| is_ready(pool))
     }
 
     /// Returns `true` if a pool may have no ready node yet, or the operator does not count them.
@@ -219,11 +239,8 @@ impl<'a> ClusterView<'a> {
     /// Returns the conditions of the cluster that should be good by now.
     fn lasting_conditions(&self) -> impl Iterator<Item = &Condition> {
         // Most conditions are bad during the installation, which has deadlines of its own.
-        let conditions = self
-            .cluster
-            .conditions()
-            .iter()
-            .filter(|_| self.version.is_some() || self.waits_for_nodes);
+        let are_due = self.version.is_some() || self.waits_for_nodes || self.has_had_nodes();
+        let conditions = self.cluster.conditions().iter().filter(move |_| are_due);
         // Without nodes, the operators inside the cluster fail.
         let conditions = conditions.filter(|condition| {
             !(self.waits_for_nodes && condition.kind.starts_with("ClusterVersion"))
@@ -278,6 +295,25 @@ fn of_pool(pool: &NodePool, state: &RolloutState, now: Timestamp) -> impl Iterat
     bad.chain(others.map(|text| Problem::finding(scope_of(pool), text)))
 }
 
+/// Returns the problems of a pool whose cluster is not at hand.
+pub(crate) fn of_lone_pool(pool: &NodePool, now: Timestamp) -> Vec<Problem> {
+    let state = pool_rollout(pool, None, &RolloutPolicy::default(), now).state;
+    of_rollout(scope_of(pool), &state).into_iter().chain(of_pool(pool, &state, now)).collect()
+}
+
+/// Reports the Machines that a restore has left paused.
+fn held_machines(cluster: &HostedCluster) -> Option<Problem> {
+    let nodes = cluster.annotations().get(HELD_NODES_ANNOTATION)?.replace('\n', " ");
+    let text = format!(
+        "a restore has left the Machines of these Nodes paused: {nodes}\nrestart their kubelets, and then release the Machines"
+    );
+    let object = ObjectName::new("HostedCluster", &cluster.namespace()?, &cluster.name_any());
+    let found = Problem::finding(Scope::Whole, text)
+        .because(Reason::NodePool)
+        .at(object, NextAction::ReleaseMachines);
+    Some(Problem { kind: ProblemKind::HeldMachines, ..found })
+}
+
 /// Reports annotations of ours that cannot be read. They may hide an unfinished run or upgrade.
 fn unreadable_records(cluster: &HostedCluster) -> impl Iterator<Item = Problem> {
     let marker = cluster.annotations().get(MARKER_ANNOTATION);
@@ -330,7 +366,17 @@ pub(crate) fn unattended(namespace: &str) -> Problem {
     Problem::finding(Scope::ControlPlaneOperator, text)
 }
 
-/// Describes an outage that the conditions of a paused cluster do not show.
+/// Returns `true` if a cluster has served or is paused, and is not being deleted.
+pub(super) fn should_serve(cluster: &HostedCluster) -> bool {
+    let version = cluster.status.as_ref().and_then(|status| status.version.as_ref());
+    let has_served = version.is_some_and(|it| it.history().iter().any(UpdateHistory::is_completed))
+        || find(cluster.conditions(), AVAILABLE)
+            .is_some_and(|it| it.status == ConditionStatus::True);
+    cluster.spec.paused_until.is_some()
+        || (has_served && cluster.metadata.deletion_timestamp.is_none())
+}
+
+/// Describes an outage that stale conditions do not show.
 pub(crate) fn stopped_api(namespace: &str) -> Problem {
     let text = format!("the API is down: Deployment {namespace}/kube-apiserver has no ready pod");
     Problem::finding(Scope::Whole, text).because(Reason::Unavailable)
@@ -345,7 +391,8 @@ pub(crate) fn orphans(cluster: &str) -> Problem {
 }
 
 /// Returns `true` if a condition has the wrong status for its name. Newer operators add conditions.
-fn is_bad(Condition { kind, status, .. }: &Condition) -> bool {
+fn is_bad(condition: &Condition) -> bool {
+    let Condition { kind, status, .. } = condition;
     let ends = |all: &[&str]| all.iter().any(|end| kind.ends_with(end));
     match status {
         ConditionStatus::True => ends(&["Degraded", "Conflict"]),
@@ -355,7 +402,8 @@ fn is_bad(Condition { kind, status, .. }: &Condition) -> bool {
                 || ends(&["Available", "Reachable", "Ready", "Found", "Succeeded", "Skew"])
                 || ends(&["Created"])
         }
-        _ => false,
+        // The operator could not check what this condition is about.
+        _ => ["Error", "Failed", "Failure"].iter().any(|end| condition.reason().ends_with(end)),
     }
 }
 

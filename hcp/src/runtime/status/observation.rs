@@ -15,6 +15,7 @@ use serde_json::Value;
 use super::command::BackupSettings;
 use super::operands::Operands;
 use super::problem::Problem;
+use super::retries::Retry;
 use super::row::{EtcdWatch, Freshness};
 use super::{ActionStatus, EtcdUsage, NotChecked, Seen, UserView};
 use crate::incidents::address::Answer;
@@ -107,11 +108,19 @@ pub(crate) struct VolumeSpace {
 
 /// The results of this process's own work for a cluster.
 #[derive(Clone, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts about the cluster")]
 pub(crate) struct Reports {
     pub(crate) freshness: Freshness,
     pub(crate) operator_is_down: bool,
     pub(crate) api_is_stopped: bool,
+    pub(crate) is_from_files: bool,
+    /// `true` if the node pools were not read, so that the cluster may have any.
+    pub(crate) lacks_pools: bool,
+    /// `true` if the time of the observation is a guess, so that any deadline may have passed.
+    pub(crate) lacks_time: bool,
     pub(crate) operands: Seen<Arc<Operands>>,
+    pub(crate) pool_retries: Seen<Vec<Retry>>,
+    pub(crate) hosted_retries: Seen<Vec<Retry>>,
     pub(crate) lacks_backup_rule: bool,
     pub(crate) volumes: Seen<Arc<Volumes>>,
     /// The missing checks for which an observation has no field.

@@ -1,6 +1,7 @@
 //! [`Problem`]: one thing that needs attention.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::fmt;
 
 use hcp_core::Rule as _;
@@ -10,7 +11,11 @@ use hcp_nodepool::diagnosis::{Diagnosis, State};
 use super::ProblemStatus;
 use crate::NextAction;
 use crate::dump::redact;
+use crate::incidents::words::quote;
 use crate::incidents::{Incident, ObjectName, Reason, Severity, Topic};
+
+/// The length up to which a foreign text is shorter to read twice than to look up.
+const REPEATABLE: usize = 50;
 
 /// A problem of a cluster, or of the process.
 #[derive(Clone, Debug)]
@@ -24,6 +29,8 @@ pub(crate) struct Problem {
     pub(super) shared_cause: Option<String>,
     /// The names of all that fails besides the root. Each gets an id.
     pub(super) extent: Vec<String>,
+    /// The causes that hold a stuck pool, without the names of its machines.
+    pub(super) holds: BTreeSet<String>,
     /// The problems that this one explains.
     pub(super) effects: Vec<Self>,
 }
@@ -79,6 +86,10 @@ pub(super) enum ProblemKind {
     UnknownPool,
     /// A registry refuses the pull secret.
     PullSecret,
+    /// A restore has left Machines paused.
+    HeldMachines,
+    /// The cloud controller cannot set up the load balancer of a Service.
+    LoadBalancer,
 }
 
 impl Problem {
@@ -99,6 +110,7 @@ impl Problem {
             root: None,
             shared_cause: None,
             extent: Vec::new(),
+            holds: BTreeSet::new(),
             effects: Vec::new(),
         }
     }
@@ -119,8 +131,10 @@ impl Problem {
             State::Unknown => ProblemKind::UnknownPool,
             _ => return None,
         };
+        let stuck = diagnosis.holds.iter().filter(|hold| hold.stuck);
         Some(Self {
             kind,
+            holds: stuck.map(|hold| hold.cause.to_string()).collect(),
             extent: diagnosis.holds.iter().map(|hold| hold.cause.id().to_owned()).collect(),
             ..Self::finding(Scope::NodePool(name.to_owned()), diagnosis.to_string())
         })
@@ -143,6 +157,12 @@ impl Problem {
 
     pub(crate) fn is_failure(&self) -> bool {
         self.kind == ProblemKind::Failure
+    }
+
+    /// Returns `true` if the text begins with the number of a pool's nodes, as in `0 of 2 nodes`.
+    pub(super) fn counts_nodes(&self) -> bool {
+        self.text.split(' ').nth(3).is_some_and(|word| word.starts_with("nodes"))
+            && self.text.starts_with(|first: char| first.is_ascii_digit())
     }
 
     /// Returns this problem, and then its effects.
@@ -185,7 +205,8 @@ impl Problem {
         ProblemStatus {
             reason,
             severity: self.severity(),
-            message: redact::text(&message).into_owned(),
+            headline: super::headline::of(self),
+            message: redact::text(&self.quote_once(message)).into_owned(),
             command: None,
             next_action,
             node_pool,
@@ -198,6 +219,25 @@ impl Problem {
                 .map(|cause| plain(&redact::text(cause), " /:@")),
             ids: self.ids(),
         }
+    }
+
+    /// Puts the message of each condition on one line of limited length, and names its repetitions.
+    fn quote_once(&self, mut text: String) -> String {
+        let mut messages: Vec<_> = self.with_effects().filter_map(Self::foreign_text).collect();
+        // One message may contain another.
+        messages.sort_by_key(|message| Reverse(message.len()));
+        for message in messages {
+            let Some((before, after)) = text.split_once(message) else { continue };
+            let line = quote(&redact::text(message));
+            let again = if message.len() > REPEATABLE { "(as above)" } else { &line };
+            text = format!("{before}{line}{}", after.replace(message, again));
+        }
+        text
+    }
+
+    fn foreign_text(&self) -> Option<&str> {
+        let ProblemKind::Condition { message, .. } = &self.kind else { return None };
+        Some(message.trim_end()).filter(|message| !message.is_empty())
     }
 
     /// Returns names for the cause and its effects. They outlast pods and messages, and are valid

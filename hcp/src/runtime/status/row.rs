@@ -26,10 +26,10 @@ use super::problem::{Problem, ProblemKind, Scope};
 use super::words::{age, rollout_word};
 use super::{
     BackupStatus, ClusterStatus, EtcdStatus, MemberStatus, Omission, Part, PoolStatus,
-    ProblemStatus, StatusNotice, causes,
+    ProblemStatus, StatusNotice, causes, headline, layers,
 };
 use crate::dump::redact;
-use crate::incidents::{Reason, Severity, Topic};
+use crate::incidents::{ObjectName, Reason, Severity, Topic};
 use crate::runtime::cluster::Cluster;
 use crate::{BackupGap, NextAction};
 
@@ -48,10 +48,15 @@ pub(crate) struct Row {
     pub(super) replaced_pods: Vec<String>,
     /// `true` if this cluster is looked at alone, with all checks.
     pub(super) is_alone: bool,
+    pub(super) is_from_files: bool,
     /// `true` if an upgrade replaces a member of etcd, and the others are well.
     updates_member: bool,
-    /// `true` if a pool is still waiting for its first ready node.
-    awaits_nodes: bool,
+    /// `true` if an `ok` would lack its evidence, for example before the first node of a pool.
+    pub(super) lacks_evidence: bool,
+    /// `true` if the operators of a new cluster should work by now.
+    pub(super) has_had_nodes: bool,
+    /// `true` if the cluster should have nodes, and none of them serves.
+    pub(super) no_node_serves: bool,
     acceptances: Acceptances,
     namespace: String,
     pause_owner: Option<String>,
@@ -88,7 +93,12 @@ fn hosts_its_volumes(cluster: &HostedCluster) -> bool {
 }
 
 impl Row {
-    pub(crate) fn new(cluster: &HostedCluster, pools: &[Arc<NodePool>], now: Timestamp) -> Self {
+    /// `pools` is `None` if they were not read.
+    pub(crate) fn new(
+        cluster: &HostedCluster,
+        pools: Option<&[Arc<NodePool>]>,
+        now: Timestamp,
+    ) -> Self {
         let view = ClusterView::new(cluster, pools, now);
         let Cluster { id, namespace, control_plane, .. } = Cluster::of(cluster);
         let mut node_pools: Vec<_> =
@@ -130,7 +140,12 @@ impl Row {
         };
         let mut row = Self {
             acceptances: Acceptances::of(cluster, &mut status.notices, now),
-            awaits_nodes: false,
+            lacks_evidence: pools.is_none(),
+            has_had_nodes: view.has_had_nodes(),
+            no_node_serves: status.node_pools.iter().any(|pool| pool.wanted > 0)
+                && status.node_pools.iter().all(|pool| pool.ready == 0)
+                && cluster.spec.platform.kind != PlatformType::None
+                && !cluster.spec.other.contains_key("autoNode"),
             status,
             problems: view.problems(),
             backups: BackupSettings::default(),
@@ -138,6 +153,7 @@ impl Row {
             rollout: view.rollout.clone(),
             replaced_pods: Vec::new(),
             is_alone: false,
+            is_from_files: false,
             updates_member: false,
             namespace,
             pause_owner: pause_marker(cluster).map(|marker| marker.owner.into()),
@@ -167,7 +183,7 @@ impl Row {
             if let Some(known) = self.problems.iter_mut().find(|known| known.scope == empty.scope) {
                 known.extent.append(&mut empty.extent);
             } else if view.excuses_empty(pool) || pool.metadata.deletion_timestamp.is_some() {
-                self.awaits_nodes = true;
+                self.lacks_evidence = true;
                 self.status.notices.push(StatusNotice::new("no-nodes-yet", &empty.to_string()));
             } else {
                 self.problems.push(empty);
@@ -311,7 +327,8 @@ impl Row {
     pub(crate) fn finish(mut self) -> ClusterStatus {
         let mut problems = std::mem::take(&mut self.problems);
         problems.retain(|problem| !self.is_expected(problem));
-        let mut problems = causes::join(problems, self.is_in_runbook);
+        let mut problems =
+            layers::join(causes::join(problems, self.is_in_runbook), self.no_node_serves);
         self.take_accepted(&mut problems);
         // Checks usually fail for a reason that is shown already.
         if problems.is_empty() {
@@ -325,7 +342,7 @@ impl Row {
         let mut gaps = self.status.not_checked.iter();
         let is_known = self.freshness == Freshness::Fresh
             && knows_etcd
-            && !self.awaits_nodes
+            && !self.lacks_evidence
             && !gaps.any(|gap| matches!(gap.cause, Omission::Failed | Omission::Pending));
         let least = if is_known { Severity::Ok } else { Severity::Unknown };
         self.status.severity = problems.iter().map(Problem::severity).fold(least, Ord::max);
@@ -375,6 +392,18 @@ impl Row {
         let mut status = problem.status((!self.is_in_runbook).then(|| self.next_action(problem)));
         if problem.with_effects().any(|problem| problem.reason == Reason::Paused) {
             status.pause_owner.clone_from(&self.pause_owner);
+        }
+        // The reader has a dump already.
+        if self.is_from_files && status.next_action == Some(NextAction::CollectDump) {
+            let name = self.status.cluster.rsplit('/').next().unwrap_or_default();
+            status
+                .object
+                .get_or_insert_with(|| ObjectName::new("HostedCluster", &self.namespace, name));
+            status.next_action = Some(NextAction::InspectObject);
+        }
+        if self.no_node_serves {
+            let wanted = self.status.node_pools.iter().map(|pool| pool.wanted).sum();
+            status.headline = headline::of_all_nodes(problem, wanted).unwrap_or(status.headline);
         }
         let subject = Subject {
             cluster: &self.status.cluster,

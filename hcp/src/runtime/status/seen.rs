@@ -106,6 +106,10 @@ pub enum Part {
     Leaders,
     /// Logins, and the routes of applications.
     Logins,
+    /// Whether unfinished work is overdue.
+    Deadlines,
+    /// The volumes of the hosted cluster's workloads.
+    UserVolumes,
 }
 
 /// The reason why a check is missing.
@@ -121,7 +125,8 @@ pub enum Omission {
     Forbidden,
     /// The check needs a look at this cluster alone, or a request. This changes no severity.
     NotAsked,
-    /// The cluster or the files do not have what the check needs. This changes no severity.
+    /// The cluster or the files do not have what the check needs. Only for the node pools and the
+    /// deadlines is the cluster at best `unknown`.
     Absent,
 }
 
@@ -202,6 +207,8 @@ impl Part {
             Self::Leaders => ("leaders", "the leaders of controllers"),
             Self::Logins => ("logins", "logins and routes"),
             Self::Machines => ("machines", "machines"),
+            Self::Deadlines => ("deadlines", "whether the unfinished work is overdue"),
+            Self::UserVolumes => ("user-volumes", "new volumes"),
         }
     }
 }

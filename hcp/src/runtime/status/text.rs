@@ -31,8 +31,10 @@ impl fmt::Display for FleetStatus {
                 backup,
             ]
         })?;
-        let gaps =
-            self.gaps().into_iter().map(|gap| format!("not checked: {}", Printable::new(&gap)));
+        let gaps = self
+            .gaps(f.alternate())
+            .into_iter()
+            .map(|gap| format!("not checked: {}", Printable::new(&gap)));
         let notices = self.notice_lines().into_iter().map(|line| format!("notice: {line}"));
         for (index, line) in gaps.chain(notices).enumerate() {
             writeln!(f, "{}{line}", if index == 0 { "\n" } else { "" })?;
@@ -64,7 +66,7 @@ impl fmt::Display for ClusterStatus {
         for gap in &self.backup_gaps {
             writeln!(f, "  {:<12}{}", "not saved", Printable::new(&gap.to_string()))?;
         }
-        for gap in self.gaps() {
+        for gap in self.gaps(f.alternate()) {
             writeln!(f, "  {:<12}{}", "not checked", Printable::new(&gap))?;
         }
         self.notices.iter().try_for_each(|notice| writeln!(f, "  {:<12}{notice}", "notice"))?;
@@ -156,7 +158,15 @@ impl fmt::Display for EtcdUsage {
 
 impl fmt::Display for ProblemStatus {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        writeln!(f, "{} ({})", self.severity, self.reason)?;
+        // A status from an older release has no headline.
+        let colon = if self.headline.is_empty() { "" } else { ": " };
+        writeln!(
+            f,
+            "{} ({}){colon}{}",
+            self.severity,
+            self.reason,
+            Printable::new(&self.headline)
+        )?;
         quote(f, &self.message)?;
         self.object.iter().try_for_each(|object| writeln!(f, "  object: {object}"))?;
         self.command

@@ -80,6 +80,7 @@ impl UserView {
             self.nodes.gap(Part::HostedNodes),
             // A login writes a token, and a route must be tried from the network of its users.
             Seen::<()>::Absent("only a user can try them".to_owned()).gap(Part::Logins),
+            Seen::<()>::Absent("only a user can try them".to_owned()).gap(Part::UserVolumes),
         ];
         all.into_iter().flatten()
     }

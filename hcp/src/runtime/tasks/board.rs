@@ -256,10 +256,6 @@ impl Board {
         setups.flat_map(|setup| setup.nodes.values().flatten().cloned()).collect()
     }
 
-    pub(crate) fn has_paused_cluster(&self) -> bool {
-        self.clusters.find(|cluster| cluster.spec.paused_until.is_some()).is_some()
-    }
-
     /// Returns `true` once all clusters and pools were read.
     pub(crate) fn is_complete(&self) -> bool {
         let clusters = self.clusters.wait_until_ready().now_or_never();

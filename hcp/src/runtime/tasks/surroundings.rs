@@ -37,7 +37,7 @@ const PAGE_SIZE: u32 = 100;
 /// Ends only with an error.
 pub(crate) async fn follow_operators(client: Client, board: Arc<Board>) -> Result<(), Error> {
     loop {
-        let found = operators::read(&client, board.has_paused_cluster()).await?;
+        let found = operators::read(&client).await?;
         board.surroundings().operators = found;
         sleep(OPERATORS_EVERY).await;
     }

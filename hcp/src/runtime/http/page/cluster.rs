@@ -29,7 +29,7 @@ pub(crate) fn cluster(fleet: &FleetStatus, status: &ClusterStatus) -> String {
             @for own in &status.problems { (problem(own, &html! {})) }
             @for known in &status.accepted { (accepted(known, &html! {})) }
             (advice(&status.notices))
-            (gaps(&status.gaps()))
+            (gaps(&status.gaps(false)))
             @if let Some(chain) = status.deletion_under_way() {
                 h2 { "Deletion " span.muted { "each object waits for the next" } }
                 div.card { p.lines { (chain) } }

@@ -57,7 +57,7 @@ pub(crate) fn fleet(fleet: &FleetStatus, filter: &Filter) -> String {
                 td { (link(&cluster.cluster)) }
                 @for summary in cluster.summaries() { td { (summary) } }
             }))
-            (gaps(&fleet.gaps()))
+            (gaps(&fleet.gaps(false)))
             @if let Some(status) = &fleet.standby { (standby(status, fleet.time)) }
         }
     };

@@ -1,6 +1,7 @@
 //! The parts that all pages share. The script replaces each element with the attribute `data-live`.
 
-use maud::{DOCTYPE, Markup, html};
+use hcp_core::Printable;
+use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use crate::incidents::Severity;
 use crate::runtime::status::{AcceptedProblem, FleetStatus, ProblemStatus};
@@ -41,7 +42,12 @@ pub(super) fn frame(
             }
         }
     };
+    // Markup is escaped already. Some characters would still reverse the text around them.
     page.into_string()
+        .split('\n')
+        .map(|line| Printable::new(line).to_string())
+        .collect::<Vec<_>>()
+        .join("\n")
 }
 
 fn notices(fleet: &FleetStatus) -> Markup {
@@ -83,10 +89,13 @@ pub(super) fn card(
         article.problem.(tone) {
             div.head {
                 (badge(tone, problem.severity.name())) (subject) span.muted title=[problem.reason.alert()] { (problem.reason) }
+            }
+            h3 { (problem.headline) }
+            div.head {
                 @if let Some(object) = &problem.object { span.object { (object) } }
                 @if let Some(command) = &problem.command { span.next { span.muted { "Next " } code { (command) } } }
             }
-            p { (problem.message) }
+            details { summary { "Evidence" } p { (problem.message) } }
             (footer)
         }
         "\n"
@@ -95,7 +104,14 @@ pub(super) fn card(
 
 /// Lists the checks that are missing.
 pub(super) fn gaps(lines: &[String]) -> Markup {
-    html! { @for line in lines { p.muted.gap { strong { "Not checked: " } (line) } } }
+    html! {
+        @if !lines.is_empty() {
+            details.muted.gap {
+                summary { "Some things were not checked" }
+                @for line in lines { p { strong { "Not checked: " } (line) } }
+            }
+        }
+    }
 }
 
 /// Returns a table, or the text `empty` if there are no items.
@@ -110,9 +126,16 @@ pub(super) fn table<T>(
             @if items.is_empty() { p.muted { (empty) } } @else {
                 table {
                     thead { tr { @for column in columns { th scope="col" { (column) } } } }
-                    tbody { @for item in items { "\n" tr { (cells(item)) } } }
+                    tbody { @for item in items { "\n" tr { (labelled(&cells(item), columns)) } } }
                 }
             }
         }
     }
+}
+
+/// Gives each cell the name of its column, which a narrow page shows in place of the table's head.
+fn labelled(cells: &Markup, columns: &[&str]) -> Markup {
+    let cells = cells.0.split("<td").skip(1).zip(columns);
+    let parts = cells.flat_map(|(rest, column)| ["<td data-label=\"", column, "\"", rest]);
+    PreEscaped(parts.collect())
 }

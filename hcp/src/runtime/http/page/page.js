@@ -18,12 +18,19 @@ async function load() {
   return answer.ok && page.querySelector("#content[data-live]") ? page : null;
 }
 
+function identity(fold) {
+  return [...(fold.closest("article")?.querySelectorAll(".name, h3") ?? [])].map((part) => part.textContent).join();
+}
+
 function show(page) {
   document.title = page.title;
   const focused = document.activeElement.getAttribute("href");
   for (const part of document.querySelectorAll("[data-live]")) {
     const fresh = page.getElementById(part.id);
-    if (!part.isEqualNode(fresh)) part.replaceWith(fresh);
+        // What a person has unfolded stays so.
+    const unfolded = [...part.querySelectorAll("details[open]")].map(identity);
+    for (const fold of fresh.querySelectorAll("details")) fold.open = unfolded.includes(identity(fold));
+if (!part.isEqualNode(fresh)) part.replaceWith(fresh);
   }
   if (focused && document.activeElement === document.body) {
     document.querySelector(`main a[href="${CSS.escape(focused)}"]`)?.focus({ preventScroll: true });

@@ -31,7 +31,7 @@ fn row(text: &str) -> Row {
     let prod = fleet.clusters().next().unwrap();
     let pools: Vec<_> = prod.node_pools.into_iter().cloned().map(Arc::new).collect();
     let now = "2026-03-01T12:00:00Z".parse().unwrap();
-    Row::new(prod.hosted_cluster.unwrap(), &pools, now)
+    Row::new(prod.hosted_cluster.unwrap(), Some(&pools), now)
 }
 
 #[test]
@@ -47,7 +47,7 @@ fn the_progress_of_an_upgrade_repeats_no_password() {
         }
     }
     let status =
-        json!(Row::new(&serde_json::from_value(prod).unwrap(), &[], Timestamp::MAX).finish());
+        json!(Row::new(&serde_json::from_value(prod).unwrap(), Some(&[]), Timestamp::MAX).finish());
     assert!(status["upgrade"].to_string().contains("@proxy"), "{status}");
     assert!(!status.to_string().contains("hunter2"), "{status}");
 }
@@ -155,7 +155,7 @@ fn a_fresh_error_dead_nodes_of_an_autoscaled_pool_and_shards_need_attention() {
     pool["status"]["conditions"] =
         json!([{ "type": "Ready", "status": "False", "message": "3 of 20" }]);
     let (now, pool) = (now.parse().unwrap(), serde_json::from_value(pool).unwrap());
-    let mut row = Row::new(&serde_json::from_value(cluster).unwrap(), &[Arc::new(pool)], now);
+    let mut row = Row::new(&serde_json::from_value(cluster).unwrap(), Some(&[Arc::new(pool)]), now);
     row.set_backup(None, Some(&Schedule::daily(time(3, 0, 0, 0))), now);
     for expected in ["no DNS", "3 of 20", "shards of etcd are not saved"] {
         assert!(row.attention().concat().contains(expected), "{:?}", row.attention());
@@ -233,7 +233,7 @@ fn a_daily_backup_is_missed_on_the_same_day() {
     let prod = fleet.clusters().next().unwrap().hosted_cluster.unwrap();
     let row = |now: &str| {
         let now = now.parse().unwrap();
-        let mut row = Row::new(prod, &[], now);
+        let mut row = Row::new(prod, Some(&[]), now);
         row.problems.clear();
         row.set_backup(Some(&backup), Some(&Schedule::daily(time(3, 0, 0, 0))), now);
         row
@@ -256,10 +256,10 @@ fn a_cluster_that_a_runbook_has_paused_needs_attention() {
     let mut prod = fleet.clusters().next().unwrap().hosted_cluster.unwrap().clone();
     let marker = json!({ "owner": "hcp-1", "since": "2026-03-01T11:00:00Z" });
     prod.annotations_mut().insert(MARKER_ANNOTATION.to_owned(), marker.to_string());
-    let attention = Row::new(&prod, &[], Timestamp::MAX).attention().join("\n");
+    let attention = Row::new(&prod, Some(&[]), Timestamp::MAX).attention().join("\n");
     assert!(attention.contains("not paused: somebody has removed the pause"), "{attention}");
     prod.spec.paused_until = Some("true".to_owned());
-    let attention = Row::new(&prod, &[], Timestamp::MAX).attention().join("\n");
+    let attention = Row::new(&prod, Some(&[]), Timestamp::MAX).attention().join("\n");
     assert!(attention.contains("paused by hcp-1"), "{attention}");
 }
 
@@ -275,7 +275,8 @@ fn no_repair_of_etcd_is_advised_during_a_runbook() {
     ] {
         let marker = json!({ "owner": owner, "since": "2026-03-01T11:00:00Z" });
         prod["metadata"]["annotations"][MARKER_ANNOTATION] = marker.to_string().into();
-        let row = Row::new(&serde_json::from_value(prod.clone()).unwrap(), &[], Timestamp::MAX);
+        let row =
+            Row::new(&serde_json::from_value(prod.clone()).unwrap(), Some(&[]), Timestamp::MAX);
         let advice = etcd_advice(ClusterState::AtRisk, &"replace etcd-1", None, row.is_in_runbook);
         assert!(advice.starts_with(expected), "{advice}");
     }
@@ -459,7 +460,7 @@ fn the_advice_to_unpause_names_the_owner_safely() {
     {
         let marker = json!({ "owner": owner, "since": "2026-03-01T11:00:00Z" });
         prod.annotations_mut().insert(MARKER_ANNOTATION.to_owned(), marker.to_string());
-        let problem = Row::new(&prod, &[], Timestamp::MAX).finish().problems.remove(0);
+        let problem = Row::new(&prod, Some(&[]), Timestamp::MAX).finish().problems.remove(0);
         assert_eq!(problem.pause_owner.as_deref(), Some(owner));
         assert_eq!(problem.command, Some(format!("hcpctl unpause clusters/prod {flag}")));
     }
@@ -470,8 +471,12 @@ fn changed(change: impl FnOnce(&mut serde_json::Value)) -> ClusterStatus {
     let fleet = Fleet::from_yaml(SAMPLE).unwrap();
     let mut prod = json!(fleet.clusters().next().unwrap().hosted_cluster.unwrap());
     change(&mut prod);
-    Row::new(&serde_json::from_value(prod).unwrap(), &[], "2026-03-01T12:00:00Z".parse().unwrap())
-        .finish()
+    Row::new(
+        &serde_json::from_value(prod).unwrap(),
+        Some(&[]),
+        "2026-03-01T12:00:00Z".parse().unwrap(),
+    )
+    .finish()
 }
 
 #[test]

@@ -1,0 +1,69 @@
+//! The paths of a dump, in the layout of `oc adm inspect`.
+
+/// The resources that are read, besides those of Cluster API.
+const RESOURCES: &str = "apiservices certificatesigningrequests clusteroperators deployments \
+    endpoints endpointslices events hostedclusters hostedcontrolplanes ingresscontrollers leases \
+    mutatingwebhookconfigurations nodepools nodes persistentvolumeclaims poddisruptionbudgets pods \
+    services validatingwebhookconfigurations";
+/// The API groups of these resources.
+const GROUPS: &str = "admissionregistration.k8s.io apiregistration.k8s.io apps certificates.k8s.io \
+    config.openshift.io coordination.k8s.io discovery.k8s.io hypershift.openshift.io \
+    operator.openshift.io policy";
+
+/// Returns the folder of the dump that has this file.
+pub(super) fn folder_of<'a>(parts: &'a [&'a str]) -> &'a [&'a str] {
+    &parts[..layout_start(parts).unwrap_or(parts.len() - 1)]
+}
+
+/// Returns `true` for a file outside the layout. A single file has no name.
+pub(super) fn is_loose(parts: &[&str]) -> bool {
+    parts == [""] || (layout_start(parts).is_none() && is_manifest(parts))
+}
+
+fn is_manifest(parts: &[&str]) -> bool {
+    let Some((stem, "yaml" | "yml" | "json")) = parts.last().and_then(|file| file.rsplit_once('.'))
+    else {
+        return false;
+    };
+    // The tar of macOS adds a hidden file for each one.
+    !(stem.starts_with('.')
+        || stem.starts_with("aggregated-discovery")
+        || parts.contains(&"external-infra-clusters"))
+}
+
+fn layout_start(parts: &[&str]) -> Option<usize> {
+    parts.iter().position(|part| ["namespaces", "cluster-scoped-resources"].contains(part))
+}
+
+/// Decides by the path, because most files of a dump are not needed.
+pub(super) fn has_objects(parts: &[&str]) -> bool {
+    if !is_manifest(parts) {
+        return false;
+    }
+    let (namespace, group, resource) = match layout_start(parts).map(|start| &parts[start..]) {
+        Some(["namespaces", _, _]) => return true,
+        Some(["namespaces", namespace, group, resource, ..]) => (*namespace, *group, *resource),
+        Some(["cluster-scoped-resources", group, resource, ..]) => ("", *group, *resource),
+        _ => return false,
+    };
+    let resource = resource.split('.').next().unwrap_or_default();
+    (namespace, resource) == ("openshift-ingress", "secrets") || is_needed(group, resource)
+}
+
+pub(super) fn is_needed_request(path: &str) -> bool {
+    let parts = path.split('/').skip_while(|part| part.starts_with("hostedcluster-"));
+    match parts.collect::<Vec<_>>()[..] {
+        ["api", group, .., resource] | ["apis", group, _, .., resource] => {
+            !group.ends_with("metrics.k8s.io") && is_needed(group, resource)
+        }
+        // The discovery of an aggregated API often fails, and no status needs its objects.
+        ["apis", group, _] => is_needed(group, "") || GROUPS.split(' ').any(|own| own == group),
+        _ => true,
+    }
+}
+
+fn is_needed(group: &str, resource: &str) -> bool {
+    group.ends_with("cluster.x-k8s.io")
+        || group.starts_with("capi-provider.")
+        || RESOURCES.split(' ').any(|wanted| wanted == resource)
+}

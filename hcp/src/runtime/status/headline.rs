@@ -1,0 +1,102 @@
+//! The headline of a problem: one short sentence, without the words of other programs.
+
+use super::layers::Layer;
+use super::problem::{Problem, ProblemKind, Scope};
+use crate::incidents::{Reason, Topic};
+
+pub(super) fn of(problem: &Problem) -> String {
+    let worst = problem.worst_reason();
+    if worst.severity() > problem.reason.severity() {
+        return of_reason(worst).to_owned();
+    }
+    match (&problem.kind, &problem.scope, &problem.root) {
+        (ProblemKind::HeldMachines, ..) => "A restore has left Machines paused".to_owned(),
+        (ProblemKind::LoadBalancer, ..) => {
+            "The load balancer of a Service cannot be set up".to_owned()
+        }
+        (ProblemKind::PullSecret, ..) => "A registry refuses the pull secret".to_owned(),
+        (ProblemKind::Incident(Topic::SilentNodes), ..) => "No node reports to the API".to_owned(),
+        (ProblemKind::Incident(Topic::HostedNodes), ..) => "Nodes fail or are missing".to_owned(),
+        (ProblemKind::Incident(Topic::Pods { components, .. }), ..) if components.len() == 1 => {
+            format!("Pods of {} fail", components[0])
+        }
+        (ProblemKind::Incident(Topic::Operators), _, Some((object, _))) => {
+            format!("The cluster operator {} fails", object.name)
+        }
+        (ProblemKind::Condition { .. }, _, Some((object, _)))
+            if ["Secret", "ConfigMap"].contains(&&*object.kind) =>
+        {
+            format!("The {} {} is missing", object.kind, object.name)
+        }
+        (ProblemKind::UnknownPool, Scope::NodePool(pool), _) => {
+            format!("The machines of node pool {pool} cannot be read")
+        }
+        (_, Scope::NodePool(pool), _) => match Layer::of(problem) {
+            Some(Layer::Instance) => format!("Instances of node pool {pool} do not run"),
+            Some(Layer::Node) => format!("Nodes of node pool {pool} are not ready"),
+            _ => format!("Node pool {pool} cannot reach its desired state"),
+        },
+        _ if super::causes::is_of_version(problem) => "Cluster operators fail".to_owned(),
+        (ProblemKind::Condition { kind, .. }, ..) if problem.reason == Reason::Condition => {
+            format!("HyperShift reports a fault in the condition {kind}")
+        }
+        _ => of_reason(problem.reason).to_owned(),
+    }
+}
+
+/// Returns the headline for a cluster that wants so many nodes, if none of them serves.
+pub(super) fn of_all_nodes(problem: &Problem, wanted: u32) -> Option<String> {
+    let why = match Layer::of(problem)? {
+        Layer::Instance if problem.text.contains("InstanceStopped") => ": instances are stopped",
+        Layer::Instance => ": instances do not run",
+        Layer::Node if problem.kind != ProblemKind::Incident(Topic::SilentNodes) => "",
+        _ => return None,
+    };
+    Some(match wanted {
+        0 | 1 => format!("No node is ready{why}"),
+        _ => format!("None of the {wanted} nodes is ready{why}"),
+    })
+}
+
+const fn of_reason(reason: Reason) -> &'static str {
+    match reason {
+        Reason::ApiDown => "The API of the management cluster fails",
+        Reason::EtcdDown => "etcd does not work",
+        Reason::Unavailable => "The API of the cluster is unavailable",
+        Reason::EtcdDegraded => "A member of etcd is not healthy",
+        Reason::Paused => "The cluster has been paused",
+        Reason::OperatorDown => "An operator of HyperShift does not run",
+        Reason::EtcdBlocked => "The work on etcd is blocked",
+        Reason::Rollout => "The rollout does not finish",
+        Reason::NodePool => "A node pool lacks nodes",
+        Reason::Condition => "HyperShift reports a fault",
+        Reason::BackupFailed => "Backups fail",
+        Reason::BackupMissing => "A backup is missing or overdue",
+        Reason::BackupIncomplete => "The newest backup is not enough for a restore",
+        Reason::SlowDeletion => "The deletion does not finish",
+        Reason::InvalidObject => "An object is invalid",
+        Reason::TaskFailed => "A task of this process fails",
+        Reason::WatchStale => "The objects that this process sees are stale",
+        Reason::EtcdUnknown => "The state of etcd is unknown",
+        Reason::RecordingBehind => "Recent changes are in no backup",
+        Reason::EtcdFilling => "etcd is filling up",
+        Reason::EtcdNearlyFull => "etcd is nearly full",
+        Reason::EtcdPlacement => "Too many members of etcd can fail together",
+        Reason::CertificateEnding => "A certificate was not renewed in time",
+        Reason::CertificateCritical => "A certificate has expired, or expires within days",
+        Reason::CertificateOutdated => "A pod serves an old certificate",
+        Reason::PodFailing => "Pods of the control plane fail",
+        Reason::ClusterOperator => "A cluster operator fails",
+        Reason::PendingCsr => "The certificate request of a node is not approved",
+        Reason::Webhook => "A webhook is down, and blocks requests",
+        Reason::AddressDown => "The published address of the API does not answer",
+        Reason::NotChecked => "Some checks have no result",
+        Reason::NotRecoverable => "A cluster could not be recovered at this site",
+        Reason::EtcdSlow => "etcd is slow",
+        Reason::ApiNotReady => "The API server is not ready",
+        Reason::RequestsFailing => "Requests to the API fail",
+        Reason::ApiService => "An aggregated API is unavailable",
+        Reason::TunnelDown => "The API server cannot reach the nodes",
+        Reason::ControllerStalled => "A controller has no leader, so no new pod starts",
+    }
+}
