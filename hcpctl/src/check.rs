@@ -16,7 +16,8 @@ use crate::output::{Output, lines, note};
 
 #[derive(clap::Args)]
 #[command(group = clap::ArgGroup::new("subject").required(true).multiple(true).args(["files", "filename", "cluster", "operator", "dashboards"]))]
-#[command(group = clap::ArgGroup::new("inside").multiple(true).args(["nodes", "sriov"]).requires("cluster").conflicts_with_all(["files", "filename", "operator", "dashboards"]))]
+#[command(group = clap::ArgGroup::new("inside").multiple(true).args(["nodes", "sriov", "feature_gate"]).requires("cluster").conflicts_with_all(["files", "filename", "operator", "dashboards"]))]
+#[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(crate) struct Check {
     /// Files, directories, or - for standard input; never the name of a cluster
     #[arg(value_name = "FILE")]
@@ -33,7 +34,17 @@ pub(crate) struct Check {
     /// With --cluster: check that the SR-IOV operator is ready
     #[arg(long)]
     sriov: bool,
-    /// A kubeconfig for --nodes and --sriov [default: the one that HyperShift has written]
+    /// With --cluster: check that featuregate/cluster has the wanted feature set
+    #[arg(long)]
+    feature_gate: bool,
+    /// With --cluster: check that the cluster is imported as a ManagedCluster
+    #[expect(clippy::doc_markdown, reason = "this is the text of --help")]
+    #[arg(long, requires = "cluster")]
+    imported: bool,
+    /// A kubeconfig of the hub for --imported [default: the management cluster]
+    #[arg(long, value_name = "FILE", requires = "imported")]
+    hub_kubeconfig: Option<PathBuf>,
+    /// A kubeconfig for --nodes, --sriov and --feature-gate [default: the one that HyperShift has written]
     #[arg(long, value_name = "FILE", requires = "inside")]
     hosted_kubeconfig: Option<PathBuf>,
     /// Check only whether this HyperShift operator supports all clusters, live or in files:
@@ -50,7 +61,10 @@ pub(crate) struct Check {
 /// Names the files that a command has not used.
 pub(crate) fn note_passed_over(reason: &str, files: &[String]) {
     if !files.is_empty() {
-        note(format!("passed over, because {reason}: {}", Printable::new(&files.join("; "))));
+        let (named, others) = files.split_at(files.len().min(10));
+        let more =
+            if others.is_empty() { String::new() } else { format!("; and {} more", others.len()) };
+        note(format!("passed over, because {reason}: {}{more}", Printable::new(&named.join("; "))));
     }
 }
 
@@ -98,7 +112,16 @@ impl Check {
 
     async fn live(&self, kube: &Kube, cluster: &str, change: Option<Input>) -> Result<Checks> {
         let cluster = kube.id(cluster)?.cluster()?;
-        let mut check = ClusterCheck::new(&kube.connect().await?.client, cluster);
+        let management = kube.connect().await?.client;
+        let mut check = ClusterCheck::new(&management, cluster);
+        if let Some(file) = &self.hub_kubeconfig {
+            check = check.with_hub(&Connection::open(Some(file), None).await?.client);
+        } else if self.imported {
+            check = check.with_hub(&management);
+        }
+        if self.feature_gate {
+            check = check.with_feature_gate();
+        }
         if let Some(files) = change {
             check = check.with_change(files);
         }

@@ -16,6 +16,8 @@ use crate::hints::{of_plain_restore, with_hints};
 pub(crate) const HELP: &str = "Exit codes: 0 done, 1 refused or needs attention, 2 wrong usage, \
                                3 failed or could not check, 130 interrupted";
 
+pub(crate) const RESUME: &str = "To resume, run the same command again (leave out --anew, unless it has --once). To go back, add --undo";
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Exit {
     Done = 0,
@@ -78,6 +80,10 @@ pub(crate) fn report(error: &Error) -> Exit {
     text.extend(
         refusal.iter().flat_map(|hints| hints.iter()).flat_map(|hint| ["\n  hint: ", hint]),
     );
+    let stopped = error.downcast_ref::<Stopped>();
+    if let Some(state) = stopped.and_then(|stopped| stopped.unfinished) {
+        text = format!("{text}\nwarning: {state}. {RESUME}");
+    }
     let _ = writeln!(io::stderr(), "{}", coloured(&text, &io::stderr()));
     if let Some(Ended(exit, _)) = error.downcast_ref() {
         return *exit;
@@ -85,7 +91,6 @@ pub(crate) fn report(error: &Error) -> Exit {
     if refusal.is_some() {
         return Exit::Refused;
     }
-    let stopped = error.downcast_ref::<Stopped>();
     // As for the commands that read a backup.
     if stopped.is_some_and(|stopped| stopped.has("unknown-backup")) {
         return Exit::Failed;

@@ -111,6 +111,7 @@ fn hint(action: NextAction) -> Option<String> {
         NextAction::ListBackups => "run `hcpctl backup list`",
         NextAction::Restore => "run `hcpctl restore`",
         NextAction::Unpause => "run `hcpctl unpause --owner OWNER`",
+        NextAction::ReleaseMachines => "run `hcpctl remedy release-machines`",
         NextAction::InspectPool => "run `hcpctl pool status`",
         NextAction::CollectDump => "run `hcpctl dump`",
         NextAction::RunDoctor => "run `hcpctl doctor`",

@@ -26,6 +26,7 @@ mod pause;
 mod pool;
 mod progress;
 mod prometheus;
+mod remedy;
 mod retention;
 mod runbook;
 mod selection;
@@ -90,6 +91,9 @@ enum Command {
     Move(runbook::Move),
     /// Remove the old copy of a recovered cluster; its instances and hosts stay
     CleanUp(clean_up::CleanUp),
+    /// Apply a remedy that a restore, a move or a recovery has printed, if it is still safe
+    #[command(subcommand)]
+    Remedy(remedy::Command),
     /// Pause a cluster and its pools, and wait for the proof
     Pause(pause::Pause),
     /// End a pause
@@ -169,6 +173,7 @@ async fn run(Cli { command, kube, output, .. }: Cli) -> Result<Exit> {
         Command::Recover(it) => Box::pin(it.run(kube, output)).await,
         Command::Move(it) => Box::pin(it.run(kube, output)).await,
         Command::CleanUp(it) => interruptible(it.run(kube, output), AGAIN).await,
+        Command::Remedy(it) => interruptible(it.run(kube, output), AGAIN).await,
         Command::Pause(it) => interruptible(it.run(kube, output), pause::CONTINUE).await,
         Command::Unpause(it) => interruptible(it.run(kube, output), AGAIN).await,
         Command::Dump(it) => interruptible(it.run(kube, output), ANEW).await,

@@ -5,6 +5,8 @@ mod recover;
 use std::fmt;
 use std::path::PathBuf;
 use std::pin::pin;
+use std::process::Command;
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
@@ -12,9 +14,10 @@ use hcp::etcd::backup::Moment;
 use hcp::events::Reason;
 use hcp::runbooks::{
     Bundle, Delivery, MoveChoices, Plan, Planned, Progress, Request, RestoreChoices, RunOptions,
-    RunResult,
+    RunResult, RunbookError,
 };
 use serde_json::json;
+use tokio::sync::Notify;
 
 pub(crate) use self::recover::Recover;
 use crate::cluster::{ClusterArg, Kube, Route};
@@ -22,7 +25,7 @@ use crate::consent::Consent;
 use crate::destination::Destination;
 use crate::etcd::duration;
 use crate::events::Events;
-use crate::exit::Exit;
+use crate::exit::{Exit, RESUME};
 use crate::hints::with_hints;
 use crate::output::{Output, lines, note};
 use crate::progress::{Bar, fitted};
@@ -31,9 +34,6 @@ use crate::store::{Store, compare_settings};
 
 /// The time for giving the Lease back after a signal.
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);
-const CONTINUE: &str = "if a step has begun, the cluster may be paused or down. \
-    To resume, run the same command again (leave out --anew, unless it has --once). To go back, add --undo";
-
 #[derive(clap::Args)]
 pub(crate) struct Restore {
     #[command(flatten)]
@@ -237,7 +237,7 @@ impl Shared {
     }
 
     async fn plan<C>(&self, request: Request<C>, arrival: &Arrival) -> Result<Planned> {
-        let request = request.options(self.options(arrival)?).undo(self.undo);
+        let request = request.options(self.options(arrival)?).undo(self.undo).user(user());
         Ok(match &self.once {
             Some(key) => request.once(key).plan().await?,
             None => request.plan().await?,
@@ -259,7 +259,11 @@ impl Shared {
             };
             anyhow::Ok(may_run.then_some(prepared))
         };
-        let interrupted = || Exit::Interrupted.because(format!("interrupted; {CONTINUE}"));
+        let interrupted = || {
+            Exit::Interrupted.because(format!(
+                "interrupted; if a step has begun, the cluster may be paused or down. {RESUME}"
+            ))
+        };
         let agreed = tokio::select! {
             biased;
             Ok(()) = &mut signal => return Err(interrupted()),
@@ -274,9 +278,29 @@ impl Shared {
                 *result
             }
             Planned::Ready(plan) => {
-                runbook.record_start(&events, self.undo, plan.is_continued()).await;
-                let report = reporter(&cluster, plan.is_continued());
-                let mut running = plan.run(report);
+                let is_continued = plan.is_continued();
+                let (mut report, has_lease) =
+                    (reporter(&cluster, is_continued), Arc::new(Notify::new()));
+                let start = runbook.record_start(&events, self.undo, is_continued);
+                // Another process may still have the run, so a resumption counts only from its first step on.
+                let resumption = if is_continued {
+                    Some(start)
+                } else {
+                    start.await;
+                    None
+                };
+                let first_step = Arc::clone(&has_lease);
+                let announcing = async {
+                    if let Some(start) = resumption {
+                        first_step.notified().await;
+                        start.await;
+                    }
+                    std::future::pending().await
+                };
+                let mut running = plan.run(move |progress| {
+                    has_lease.notify_one();
+                    report(progress);
+                });
                 let ended = tokio::select! {
                     biased;
                     Ok(()) = signal => {
@@ -287,9 +311,15 @@ impl Shared {
                         }
                         return Err(interrupted());
                     }
+                    ended = Box::pin(announcing) => ended,
                     ended = &mut running => ended,
                 };
-                let result = events.unless_stopped(&format!("the {runbook}"), ended).await?;
+                let result = match ended {
+                    Err(stopped) if matches!(stopped.error, RunbookError::Taken { .. }) => {
+                        return Err(stopped.into());
+                    }
+                    ended => events.unless_stopped(&format!("the {runbook}"), ended).await?,
+                };
                 runbook.record_end(&events, &result).await;
                 result
             }
@@ -379,7 +409,7 @@ pub(crate) fn reporter(
 ) -> impl FnMut(&Progress<'_>) + Send + use<> {
     if is_continued {
         note(
-            "taking over the unfinished run; if its process was killed, this takes up to 30 seconds",
+            "this run has begun earlier; checking for up to 30 seconds whether its process still works on it",
         );
     }
     let mut bar = Bar::new(cluster);
@@ -388,6 +418,14 @@ pub(crate) fn reporter(
         let next = progress.reason.map_or(&[][..], |reason| &reason.next);
         bar.note(with_hints(fitted(format!("{progress:#}")), next));
     }
+}
+
+/// Returns `USER@HOST`, by which a colleague can find this process.
+fn user() -> String {
+    let name = std::env::var_os("USER").unwrap_or_else(|| "hcpctl".into());
+    let host = std::fs::read("/proc/sys/kernel/hostname")
+        .or_else(|_| Command::new("hostname").output().map(|ended| ended.stdout));
+    format!("{}@{}", name.display(), String::from_utf8_lossy(&host.unwrap_or_default()).trim())
 }
 
 fn pool_size(text: &str) -> Result<(String, u32), &'static str> {

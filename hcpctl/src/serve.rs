@@ -3,20 +3,27 @@
 use std::path::PathBuf;
 
 use anyhow::{Context as _, Result};
-use hcp::runtime::{Config, Runtime};
+use hcp::core::jiff::Timestamp;
+use hcp::runtime::{Config, DumpFiles, Runtime};
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
 use crate::cluster::Kube;
 use crate::exit::Exit;
 use crate::output::{Output, note};
-use crate::signal;
+use crate::{signal, status};
 
 #[derive(clap::Args)]
 pub(crate) struct Serve {
     /// The configuration [default: watch all clusters, and change nothing]
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
+    /// Show a dump or a must-gather, as `status -f` does, and connect to nothing
+    #[arg(long, short = 'f', value_name = "PATH")]
+    file: Option<PathBuf>,
+    /// The time at which the files were collected: now, or such as 2027-01-01T09:00:00Z [default: that of the dump]
+    #[arg(long, value_name = "TIME", requires = "file", value_parser = status::parse_time)]
+    at: Option<Timestamp>,
 }
 
 impl Serve {
@@ -28,11 +35,12 @@ impl Serve {
             );
         }
         let config = self.config.map(Config::read).transpose()?.unwrap_or_default();
+        if let Some(path) = &self.file {
+            return show(status::read(path, self.at)?, listen(&config).await?).await;
+        }
         let management = kube.connect().await?;
         let runtime = Runtime::from_config(management.client.clone(), &config)?;
-        let failed =
-            || format!("cannot listen on {}; change `listen` in the configuration", config.listen);
-        let listener = TcpListener::bind(config.listen).await.with_context(failed)?;
+        let listener = listen(&config).await?;
         note(format!(
             "management cluster: {management}\nstatus page: http://{}/",
             listener.local_addr()?
@@ -54,4 +62,19 @@ impl Serve {
         };
         signal::interruptible(ending, "the next start resumes unfinished work").await
     }
+}
+
+async fn listen(config: &Config) -> Result<TcpListener> {
+    let failed =
+        || format!("cannot listen on {}; change `listen` in the configuration", config.listen);
+    TcpListener::bind(config.listen).await.with_context(failed)
+}
+
+async fn show(files: DumpFiles, listener: TcpListener) -> Result<Exit> {
+    note(format!("status page: http://{}/", listener.local_addr()?));
+    tokio::select! {
+        () = files.serve(listener, CancellationToken::new()) => {}
+        received = signal::received() => received?,
+    }
+    Ok(Exit::Done)
 }

@@ -1,9 +1,12 @@
 //! `hcpctl status`
 
+use std::fmt::Display;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, bail, ensure};
-use hcp::runtime::{DumpFiles, FleetStatus, Severity, StatusQuery};
+use hcp::core::jiff::Timestamp;
+use hcp::etcd::{Clock as _, SystemClock};
+use hcp::runtime::{DumpFiles, FleetStatus, Part, Severity, StatusQuery};
 use kube::ResourceExt as _;
 
 use crate::cluster::{Kube, Route};
@@ -17,9 +20,15 @@ use crate::store::Store;
 pub(crate) struct Status {
     /// One cluster in detail: NAMESPACE/NAME, or NAME [default: all clusters]
     cluster: Option<String>,
-    /// Judge a dump or a must-gather, at the time when it was taken: a folder, a .tar or a .tar.gz
+    /// Judge a dump or a must-gather, at the time when it was taken: a folder, an archive, a YAML file, or - for standard input
     #[arg(long, short = 'f', value_name = "PATH", conflicts_with_all = ["selector", "no_etcd", "usage", "address"])]
     file: Option<PathBuf>,
+    /// The time at which the files were collected: now, or such as 2027-01-01T09:00:00Z [default: that of the dump]
+    #[arg(long, value_name = "TIME", requires = "file", value_parser = parse_time)]
+    at: Option<Timestamp>,
+    /// List each check that was left out, and why
+    #[arg(long)]
+    not_checked: bool,
     /// Only clusters with these labels, such as tier=gold
     #[arg(long, short = 'l')]
     selector: Option<String>,
@@ -44,7 +53,12 @@ pub(crate) struct Status {
 impl Status {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
         if let Some(path) = &self.file {
-            return of_dump(path, self.cluster.as_deref(), output);
+            return of_dump(
+                read(path, self.at)?,
+                self.cluster.as_deref(),
+                self.not_checked,
+                output,
+            );
         }
         if self.cluster.as_ref().is_some_and(|name| Path::new(name).join("namespaces").is_dir()) {
             note("this is read as the name of a cluster; for the dump in that folder, add -f");
@@ -69,12 +83,15 @@ impl Status {
         ensure!(!query.has_missed(&fleet), NO_MATCH);
         match (&query.name, fleet.clusters.as_slice()) {
             (Some(_), [one]) => {
-                output.either(format!("{one}{}", lines(&fleet.problems)), &fleet)?;
+                output.either(
+                    format!("{}{}", worded(one, self.not_checked), lines(&fleet.problems)),
+                    &fleet,
+                )?;
             }
             (Some(name), [_, _, ..]) if self.usage || self.address => {
                 bail!("several namespaces have a cluster {name}; give NAMESPACE/NAME");
             }
-            _ => output.show(&fleet)?,
+            _ => output.either(worded(&fleet, self.not_checked), &fleet)?,
         }
         Ok(match fleet.severity() {
             // As with an empty store, no cluster is known to have a backup.
@@ -84,8 +101,25 @@ impl Status {
     }
 }
 
-fn of_dump(path: &Path, name: Option<&str>, output: Output) -> Result<Exit> {
-    let mut files = DumpFiles::read(path)?;
+pub(crate) fn parse_time(text: &str) -> Result<Timestamp, String> {
+    let wrong = |_| "give `now`, or a time with its zone, such as 2027-01-01T09:00:00Z".to_owned();
+    if text == "now" { Ok(SystemClock.now()) } else { text.parse().map_err(wrong) }
+}
+
+pub(crate) fn read(path: &Path, time: Option<Timestamp>) -> Result<DumpFiles> {
+    Ok(time.map_or_else(|| DumpFiles::read(path), |time| DumpFiles::read_at(path, time))?)
+}
+
+fn worded(status: &impl Display, lists_gaps: bool) -> String {
+    if lists_gaps { status.to_string() } else { format!("{status:#}") }
+}
+
+fn of_dump(
+    mut files: DumpFiles,
+    name: Option<&str>,
+    lists_gaps: bool,
+    output: Output,
+) -> Result<Exit> {
     if let Some(name) = name {
         files.observation.clusters.retain(|seen| {
             let (namespace, own) =
@@ -96,11 +130,17 @@ fn of_dump(path: &Path, name: Option<&str>, output: Output) -> Result<Exit> {
     }
     let fleet = files.judge();
     if let [one] = fleet.clusters.as_slice() {
+        let one = worded(one, lists_gaps);
         let text = format!("{}\n{one}\n{}", lines(&fleet.notices), lines(&fleet.problems));
         output.either(text.trim_end(), &fleet)?;
     } else {
-        output.show(&fleet)?;
+        output.either(worded(&fleet, lists_gaps), &fleet)?;
     }
+    let mut gaps = fleet.clusters.iter().flat_map(|cluster| &cluster.not_checked);
+    if gaps.any(|gap| gap.part == Part::Deadlines) {
+        note("hint: to give the time of the files, add --at TIME, or --at now");
+    }
+
     Ok(exit(&fleet))
 }
 

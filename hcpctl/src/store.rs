@@ -272,11 +272,17 @@ pub(crate) async fn find_or_fold(
     moment: Option<Moment>,
 ) -> Result<(BackupStore, Backup)> {
     let Some(moment) = moment else { return Ok((store.clone(), find(store, cluster, id).await?)) };
-    if moment == Moment::LastGood {
-        let chosen =
-            during("folding", Box::pin(store.choose(cluster, &DataChoice::At(moment)))).await?;
-        return Ok((chosen.store, chosen.backup));
-    }
-    let fold = during("folding", store.fold_locally(cluster, moment)).await?;
-    Ok((fold.store, fold.backup))
+    let choosing = async {
+        if moment != Moment::LastGood {
+            match store.fold_locally(cluster, moment).await {
+                // The newest backup may be the latest state.
+                Err(hcp::etcd::backup::BackupError::NotRecorded { .. })
+                    if moment == Moment::Latest => {}
+                fold => return fold.map(Into::into),
+            }
+        }
+        store.choose(cluster, &DataChoice::At(moment)).await
+    };
+    let chosen = during("folding", Box::pin(choosing)).await?;
+    Ok((chosen.store, chosen.backup))
 }

@@ -1,10 +1,11 @@
 //! `hcpctl backup import` and `hcpctl backup export`
 
 use std::fs::{self, File};
-use std::io::{self, IsTerminal as _};
-use std::os::unix::fs::FileTypeExt as _;
+use std::io::{self, IsTerminal as _, Write as _};
+use std::os::unix::fs::{FileTypeExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 use std::slice::from_ref;
+use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
 use hcp::core::jiff::Timestamp;
@@ -13,7 +14,7 @@ use hcp::etcd::backup::{Backup, BackupStore, ImportOptions, Moment};
 use super::rows;
 use crate::cluster::Kube;
 use crate::exit::Exit;
-use crate::output::{Output, note};
+use crate::output::{Output, note, print};
 use crate::progress::during;
 use crate::store::{Store, compare_settings};
 
@@ -48,6 +49,9 @@ pub(crate) struct Export {
     /// A recorded moment instead: latest, last-good, a revision, or a time such as 2026-01-31T03:00:00Z
     #[arg(long, value_name = "MOMENT", conflicts_with = "backup")]
     at: Option<Moment>,
+    /// Write a presigned URL for restoreSnapshotURL in place of the snapshot; the URL expires after this time, such as 2h
+    #[arg(long, value_name = "DURATION", value_parser = crate::etcd::duration, conflicts_with = "at")]
+    presign: Option<Duration>,
     #[command(flatten)]
     store: Store,
 }
@@ -98,7 +102,7 @@ impl Export {
         let to_stream = self.file == Path::new(STANDARD);
         if to_stream {
             output.only_text()?;
-            if io::stdout().is_terminal() {
+            if io::stdout().is_terminal() && self.presign.is_none() {
                 return Err(Exit::Usage
                     .because("standard output is a terminal; name a file, or use a pipe"));
             }
@@ -113,7 +117,22 @@ impl Export {
                 "note: the snapshot has only etcd; the objects and keys of this whole backup are not exported",
             );
         }
-        if to_stream {
+        if let Some(valid) = self.presign {
+            let url = during("verifying", store.restore_snapshot_url(&backup, valid)).await?;
+            note(
+                "note: whoever has this URL can read the backup; the new cluster needs the encryption key of the old cluster",
+            );
+            if to_stream {
+                print(url.reveal())?;
+            } else {
+                let file =
+                    File::options().write(true).create_new(true).mode(0o600).open(&self.file);
+                let shown = self.file.display();
+                file.and_then(|mut file| writeln!(file, "{}", url.reveal()))
+                    .with_context(|| format!("cannot write {shown}"))?;
+                output.either(format!("{backup}\nits URL is in {shown}"), &backup)?;
+            }
+        } else if to_stream {
             let copied = store.copy_to(&backup, &mut tokio::io::stdout()).await;
             copied.context("the output is not a good snapshot; discard it")?;
             note(&backup);

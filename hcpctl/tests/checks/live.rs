@@ -78,6 +78,8 @@ fn object(kind: &str, namespace: &str, name: &str, fields: Value) -> Value {
         "Profile" => "tuned.openshift.io/v1",
         "ClusterServiceVersion" => "operators.coreos.com/v1alpha1",
         "Deployment" => "apps/v1",
+        "FeatureGate" => "config.openshift.io/v1",
+        "ManagedCluster" => "cluster.open-cluster-management.io/v1",
         _ => "v1",
     });
     object["kind"] = json!(kind);
@@ -140,6 +142,14 @@ async fn live_clusters_are_checked() {
         definition("operators.coreos.com", "v1alpha1", "Subscription"),
         definition("operators.coreos.com", "v1alpha1", "ClusterServiceVersion"),
     ]);
+    for (group, kind) in [
+        ("config.openshift.io", "FeatureGate"),
+        ("cluster.open-cluster-management.io", "ManagedCluster"),
+    ] {
+        let mut global = definition(group, "v1", kind);
+        global.spec.scope = "Cluster".into();
+        definitions.push(global);
+    }
     env.install_crds(&definitions).await.unwrap();
     for name in ["clusters", "hypershift", "local-cluster", "openshift-config-managed", TUNING] {
         env.create_namespace(name).await.unwrap();
@@ -158,6 +168,7 @@ async fn live_clusters_are_checked() {
     server.write("config.yaml", &server.run("pool sriov --operator-config", 0).0);
     server.kubectl("apply -f config.yaml");
     assert!(server.finds(&format!("{CLUSTER} --sriov"), 0, &[]).contains("operator is ready"));
+    feature_gate_and_import(&server);
     dashboards(&server);
     assert!(server.finds("check --operator next", 0, &[]).contains("4.18 supports 1 of 1"));
 
@@ -169,6 +180,23 @@ async fn live_clusters_are_checked() {
     tasks.spawn(async move { check_dashboards(&client).await });
     for checks in tasks.join_all().await {
         assert!(checks.unwrap().is_allowed());
+    }
+}
+
+fn feature_gate_and_import(server: &Server) {
+    let check = format!("{CLUSTER} --feature-gate --imported");
+    server.finds(&check, 1, &["feature-set-differs", "not-imported"]);
+    for (set, status, code, expected) in [
+        ("TechPreviewNoUpgrade", "Unknown", 1, &["feature-set-differs", "import-unfinished"][..]),
+        ("", "True", 0, &[]),
+    ] {
+        let conditions = ["ManagedClusterJoined", "ManagedClusterConditionAvailable"]
+            .map(|kind| json!({ "type": kind, "status": status }));
+        server.apply(&[
+            object("FeatureGate", "", "cluster", json!({ "spec": { "featureSet": set } })),
+            object("ManagedCluster", "", "prod", json!({ "status": { "conditions": conditions } })),
+        ]);
+        server.finds(&check, code, expected);
     }
 }
 

@@ -53,6 +53,7 @@ async fn all_hosts_lose_their_data_and_at_most_ten_seconds_of_writes() {
     let refusal = hosts.run(&restore(0, ""), 1);
     let moment = printed(&refusal, "the loss, add ");
     assert!(hosts.run(&restore(0, moment), 1).contains("stop etcd on all hosts"));
+    let before_stop = protect.log().len();
     hosts.stop_all();
 
     assert!(
@@ -79,6 +80,11 @@ async fn all_hosts_lose_their_data_and_at_most_ten_seconds_of_writes() {
         assert_eq!((found.uid(), found.gid(), found.mode() & 0o77), (user, group, 0), "{file}");
     }
 
+    assert!(hosts.run("backup drill main --at last-good", 0).contains("has no backup since"));
+    let sees_stop =
+        async || protect.log()[before_stop..].contains("cluster quorum-lost: m0").then_some(());
+    hcp_testkit::eventually("a probe of the stopped etcd", PATIENCE, sees_stop).await.unwrap();
+    let before_start = protect.log().len();
     hosts.start_all(3).await;
     for member in 0..3 {
         let name = MemberName::new(&format!("m{member}")).unwrap();
@@ -90,8 +96,9 @@ async fn all_hosts_lose_their_data_and_at_most_ten_seconds_of_writes() {
     // A deliberate restore is no loss.
     protect.caught_up().await;
     protect.has_no_problem().await;
-    hosts.run("backup drill main", 0);
-    assert!(!protect.log().rsplit("quorum-lost").next().unwrap().contains("history-lost"));
+    assert!(!hosts.run("backup drill main", 0).contains("has no backup since"));
+    let log = protect.log().split_off(before_start);
+    assert!(!log.contains("cluster history-lost: m0"), "{log}");
     assert!(hosts.run("backup history main --key-prefix writer/", 0).contains("  writer/"));
     assert!(hosts.run(&restore(0, moment), 0).contains("was already restored"));
 }
@@ -102,7 +109,7 @@ async fn a_survivor_is_offered_and_hosts_agree_with_and_without_a_shared_store()
     let mut etcd = hosts.start_all(3).await;
     put(&mut etcd, 0..10).await;
     hosts.run("backup take main ETCD", 0);
-    hosts.run("backup export main file.db", 0);
+    hosts.run("backup export main file.db --at latest", 0);
     put(&mut etcd, 10..20).await;
     // This commits the database of the survivor.
     hosts.client(2).await.defragment().await.unwrap();

@@ -1,0 +1,67 @@
+//! `hcpctl remedy`
+
+use anyhow::Result;
+use hcp::runbooks::SafeRemedy;
+use serde_json::json;
+
+use crate::cluster::{ClusterArg, Kube};
+use crate::consent::Consent;
+use crate::exit::Exit;
+use crate::output::{Output, lines};
+use crate::progress::during;
+
+#[derive(clap::Subcommand)]
+pub(crate) enum Command {
+    /// Unpause the Machines that a restore holds, as far as their Nodes are ready
+    ReleaseMachines(OfCluster),
+    /// Unpause a Machine that a recovery has left paused, if its kubelet reports
+    AdoptMachine(OfObject),
+    /// Delete a paused Machine with its instance, unless its kubelet reports
+    ReplaceMachine(OfObject),
+    /// State that a silent node of the management cluster is switched off
+    ConfirmNodeOff(OfObject),
+    /// Give a member of etcd a new volume, if a restore waits to fill that volume
+    ReplaceVolume(OfObject),
+    /// Renew the certificates of etcd after the loss of etcd-signer, and restart all members
+    RenewEtcdCertificates(OfCluster),
+}
+
+#[derive(clap::Args)]
+pub(crate) struct OfCluster {
+    #[command(flatten)]
+    cluster: ClusterArg,
+    #[command(flatten)]
+    consent: Consent,
+}
+
+#[derive(clap::Args)]
+pub(crate) struct OfObject {
+    #[command(flatten)]
+    shared: OfCluster,
+    /// The name of the Machine, the node or the member
+    #[arg(value_name = "NAME")]
+    object: String,
+}
+
+impl Command {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+        let (remedy, OfCluster { cluster, consent }) = match self {
+            Self::ReleaseMachines(it) => (SafeRemedy::ReleaseMachines, it),
+            Self::AdoptMachine(it) => (SafeRemedy::AdoptMachine(it.object), it.shared),
+            Self::ReplaceMachine(it) => (SafeRemedy::ReplaceMachine(it.object), it.shared),
+            Self::ConfirmNodeOff(it) => (SafeRemedy::ConfirmNodeOff(it.object), it.shared),
+            Self::ReplaceVolume(it) => (SafeRemedy::ReplaceVolume(it.object), it.shared),
+            Self::RenewEtcdCertificates(it) => (SafeRemedy::RenewEtcdCertificates, it),
+        };
+        let (cluster, management) = (cluster.id(kube)?, kube.connect().await?);
+        let plan =
+            during("checking the condition", remedy.plan(&management.client, cluster)).await?;
+        if !consent.ask(&management, &plan, &plan, output).await? {
+            return Ok(Exit::Done);
+        }
+        let left = during("applying the remedy", plan.run()).await?;
+        let text = lines(left.iter().map(|work| format!("left to do: {work:#}")));
+        output.either(if left.is_empty() { "done" } else { &text }, &json!({ "left": left }))?;
+        Ok(Exit::refused_unless(left.is_empty()))
+    }
+}
