@@ -19,7 +19,7 @@ use super::controller::{LONGEST, now};
 use super::drain_record::DrainRecord;
 use super::evictions::Evictions;
 use super::pod_choice::PodChoice;
-use crate::drain::Drain;
+use crate::drain::{Drain, Skip, Step};
 use crate::rollout::{Observed, RolloutRule};
 
 /// The time between two steps of [`NodeDrain::run`].
@@ -75,8 +75,14 @@ pub enum DrainStatus {
     Waiting(RolloutRule),
     /// The drain could never end, so the node is not cordoned.
     Refused(RolloutRule),
-    /// The node may go. After a timeout, the drain names the pods that are left.
-    Drained(Drain),
+    /// The node may go. `Display` names all that is left.
+    #[non_exhaustive]
+    Drained {
+        /// The pods that stay, or are left after a timeout.
+        drain: Drain,
+        /// The volumes that have not detached within their timeout.
+        volumes: Vec<String>,
+    },
 }
 
 impl NodeDrain {
@@ -161,7 +167,7 @@ impl NodeDrain {
                     if std::mem::replace(&mut reported, status.to_string()) != reported {
                         report(&status);
                     }
-                    if matches!(status, DrainStatus::Drained(_)) {
+                    if matches!(status, DrainStatus::Drained { .. }) {
                         return Ok(());
                     }
                 }
@@ -240,7 +246,7 @@ impl NodeDrain {
         nodes.confirm(&machine, now).await?;
         Ok(match self.attached_volumes(name, &drain, &nodes, now) {
             Some((rule, true)) => DrainStatus::Waiting(rule),
-            _ => DrainStatus::Drained(drain),
+            _ => DrainStatus::Drained { drain, volumes: nodes.volumes_to_detach(name).to_vec() },
         })
     }
 }
@@ -256,7 +262,23 @@ impl fmt::Display for DrainStatus {
         match self {
             Self::Cordoned => f.write_str("the node is cordoned"),
             Self::Draining(drain) => write!(f, "the drain {drain}"),
-            Self::Drained(drain) => write!(f, "the drain has ended: {drain}"),
+            Self::Drained { drain, volumes } => {
+                write!(f, "the drain has ended: {drain}")?;
+                let pods = drain.names(|step| {
+                    matches!(
+                        step,
+                        Step::Skip(Skip::Returned | Skip::Spared | Skip::Label | Skip::Unreachable)
+                    )
+                });
+                for (what, names) in
+                    [("pods stay on the node", &pods), ("volumes are still attached", volumes)]
+                {
+                    if !names.is_empty() {
+                        write!(f, "; these {what}: {}", names.join(", "))?;
+                    }
+                }
+                Ok(())
+            }
             Self::Waiting(rule) | Self::Refused(rule) => write!(f, "{rule}; {}", rule.remedy()),
         }
     }

@@ -308,7 +308,7 @@ impl fmt::Display for RolloutRule {
             ),
             Self::DrainPostponed { node, cause, until } => write!(
                 f,
-                "{node} is back in service without its update, until {until:.0} at the latest, because {}",
+                "the drain of {node} is undone and postponed, until {until:.0} at the latest, because {}",
                 Printable::new(cause)
             ),
             Self::WorkloadDown { workload, pods, .. } => {

@@ -618,7 +618,8 @@ async fn a_machine_without_a_node_is_not_deleted_if_it_may_have_one() -> Result 
 /// A machine has never joined, and the node of an earlier one still exists. Neither has a `providerID`.
 #[tokio::test]
 async fn a_node_that_is_left_over_keeps_no_machine() -> Result {
-    let Some(server) = SERVER.join().await? else { return Ok(()) };
+    // A new node of any other test could be the node of that machine.
+    let Some(server) = server::new_server().join().await? else { return Ok(()) };
     let client = &server.client;
     let pool = Pool::create(client, "left", 2, None).await?;
     let machines = objects(client, CLUSTER_API, "Machine", "clusters-left");

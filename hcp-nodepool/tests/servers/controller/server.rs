@@ -2,6 +2,9 @@
 
 use hcp_core::api::crds;
 use hcp_testkit::{PlayedNodes, SharedKubeEnv};
+use k8s_openapi::api::core::v1::Namespace;
+use kube::api::PostParams;
+use kube::{Api, Client};
 
 use super::pool::machines_of;
 
@@ -11,13 +14,24 @@ const POOLS: [&str; 28] = [
     "own", "timed", "beating", "garbled", "held", "visited", "older", "newer",
 ];
 
-pub(super) static SERVER: SharedKubeEnv = SharedKubeEnv::new(|env| {
-    Box::pin(async {
-        env.install_crds(&[crds(), PlayedNodes::definitions()?].concat()).await?;
-        env.create_namespace("clusters").await?;
-        for pool in POOLS {
-            env.create_namespace(&machines_of(pool)).await?;
-        }
-        Ok(())
+pub(super) static SERVER: SharedKubeEnv = new_server();
+
+pub(super) const fn new_server() -> SharedKubeEnv {
+    SharedKubeEnv::new(|env| {
+        Box::pin(async {
+            env.install_crds(&[crds(), PlayedNodes::definitions()?].concat()).await?;
+            env.create_namespace("clusters").await?;
+            for pool in POOLS {
+                env.create_namespace(&machines_of(pool)).await?;
+            }
+            Ok(())
+        })
     })
-});
+}
+
+/// The server's own client loses its connections whenever a test that has used that client ends.
+pub(super) async fn create_namespace(client: &Client, name: &str) -> kube::Result<Namespace> {
+    let mut namespace = Namespace::default();
+    namespace.metadata.name = Some(name.to_owned());
+    Api::all(client.clone()).create(&PostParams::default(), &namespace).await
+}

@@ -95,6 +95,12 @@ async fn a_single_drain_says_why_it_waits_gives_its_node_back_and_is_undone() ->
     drain.undo("single-0").await?;
     cluster.assert_no_trace().await?;
 
+    let (sparing, mut last) =
+        (NodeDrain::new(client.clone(), "host").with_spared_pods(|_| true), String::new());
+    sparing.run("single-0", |status| last = status.to_string()).await?;
+    assert!(last.ends_with("these pods stay on the node: default/single"), "{last}");
+    sparing.undo("single-0").await?;
+
     let pods = Api::<Pod>::default_namespaced(client.clone());
     pods.delete("single", &DeleteParams::default().grace_period(0)).await?;
     drain.run("single-0", |_| {}).await?;

@@ -49,9 +49,9 @@ struct World {
 }
 
 impl World {
-    async fn new(server: &KubeEnv, group: &str, size: usize, apps: &[App]) -> Result<Self> {
-        let (client, group) = (server.client(), &*group.to_owned().leak());
-        server.create_namespace(group).await?;
+    async fn new(client: &Client, group: &str, size: usize, apps: &[App]) -> Result<Self> {
+        let (client, group) = (client.clone(), &*group.to_owned().leak());
+        server::create_namespace(&client, group).await?;
         let mut world = Self {
             cluster: Cluster::create(&client, group, size).await?,
             pods: Api::namespaced(client.clone(), group),
@@ -266,7 +266,7 @@ impl World {
 #[tokio::test]
 async fn a_drain_that_cannot_end_is_refused_before_the_cordon() -> Result {
     let Some(server) = SERVER.join().await? else { return Ok(()) };
-    let mut world = World::new(&server.env, "only", 1, &[Web, Dns]).await?;
+    let mut world = World::new(&server.client, "only", 1, &[Web, Dns]).await?;
     let plan = world.roll(&mut world.rollout(), 5).await?;
     assert!(finds(&plan, "drain-hopeless") && world.evicted.is_empty(), "{plan}");
     world.cluster.assert_no_trace().await?;
@@ -281,7 +281,7 @@ async fn a_drain_that_cannot_end_is_refused_before_the_cordon() -> Result {
 #[tokio::test]
 async fn a_pod_that_cannot_leave_keeps_only_its_own_node_outdated() -> Result {
     let Some(server) = SERVER.join().await? else { return Ok(()) };
-    let mut world = World::new(&server.env, "stuck", 4, &[Broker, Immovable]).await?;
+    let mut world = World::new(&server.client, "stuck", 4, &[Broker, Immovable]).await?;
     let plan = world.roll(&mut world.rollout(), 28).await?;
     assert_eq!((&*world.updated, world.evicted.len()), (&[1, 2, 3][..], 0), "{plan}");
     assert!(
@@ -306,7 +306,7 @@ async fn seeded_rollouts_end_unless_a_workload_stays_down() -> Result {
             .zip(APPS)
             .filter(|(bit, app)| *app == first || (bits >> (2 * bit)).trailing_zeros() >= 2);
         let apps: Vec<_> = chosen.map(|(_, app)| app).chain([Broker]).collect();
-        let mut world = World::new(&server.env, &format!("seed{seed}"), 3, &apps).await?;
+        let mut world = World::new(&server.client, &format!("seed{seed}"), 3, &apps).await?;
         // Each of the first three apps breaks on the last node, and later on any.
         let node = if first == Network { 1 } else { 2 } - seed / APPS.len() % 2;
         world.breaks = APPS[..3].contains(&first).then_some((first, node));
@@ -343,7 +343,7 @@ async fn seeded_rollouts_end_unless_a_workload_stays_down() -> Result {
 #[tokio::test]
 async fn a_workload_without_a_budget_is_only_named() -> Result {
     let Some(server) = SERVER.join().await? else { return Ok(()) };
-    let mut world = World::new(&server.env, "unguarded", 2, &[Broker]).await?;
+    let mut world = World::new(&server.client, "unguarded", 2, &[Broker]).await?;
     world.breaks = Some((Broker, 0));
     let plan = world.roll(&mut world.rollout(), 20).await?;
     assert!(plan.finished && plan.to_string().contains("not ready: broker-0"), "{plan}");

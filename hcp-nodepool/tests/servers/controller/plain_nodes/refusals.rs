@@ -22,7 +22,7 @@ async fn a_record_that_cannot_be_written_is_refused_before_the_cordon() -> Resul
         assert!(error.contains(why), "{error}");
         assert!(rollout(namespace, name).call_off().await?.is_empty());
     }
-    server.env.create_namespace("absent").await?;
+    server::create_namespace(&server.client, "absent").await?;
     assert_eq!(steps(&mut rollout("absent", "v1.31.4-k3s1"), 2).await?.drained, ["named-0"]);
     Ok(())
 }

@@ -97,3 +97,39 @@ async fn an_update_that_0_1_1_has_recorded_is_continued() -> Result {
     assert!(steps(&mut rollout, 2).await?.plan.finished);
     cluster.assert_no_trace().await
 }
+
+#[tokio::test]
+async fn an_update_that_0_1_2_has_recorded_is_continued_or_called_off() -> Result {
+    let Some(server) = SERVER.join().await? else { return Ok(()) };
+    let client = &server.client;
+    for name in ["resumed", "ended"] {
+        let (cluster, node) = (Cluster::create(client, name, 1).await?, format!("{name}-0"));
+        let annotations = json!({
+            "hcp-nodepool/drain-owner": format!("default/{name}"),
+            "hcp-nodepool/drain-started": now(), "hcp-nodepool/drain-ended": now(),
+        });
+        let drained = json!({ "metadata": { "annotations": annotations }, "spec": { "unschedulable": true } });
+        cluster.patch(&node, drained).await?;
+        let order = json!({ "renewed": now(), "replica": "hcp-nodepool-5f0c2a9e71d3b846" });
+        let data = json!({
+            "format": "2",
+            "nodes": json!({ &node: { "poolSize": 1, "started": now(), "order": order } }).to_string(),
+            "budgets": json!({ "default/gone": { "healthy": 3 } }).to_string(),
+        });
+        let map = json!({ "metadata": { "name": format!("hcp-nodepool-{name}") }, "data": data });
+        Api::<ConfigMap>::default_namespaced(client.clone())
+            .create(&PostParams::default(), &typed(&map)?)
+            .await?;
+
+        let mut rollout = cluster.rollout(client, 1);
+        if name == "ended" {
+            assert_eq!(rollout.call_off().await?, [node]);
+        } else {
+            assert!(steps(&mut rollout, 2).await?.drained.is_empty());
+            cluster.reboot(&node, "new").await?;
+            assert!(steps(&mut rollout, 3).await?.plan.finished);
+        }
+        cluster.assert_no_trace().await?;
+    }
+    Ok(())
+}
