@@ -1,12 +1,14 @@
 //! [`Order`]: finds the runbook for a request, and plans it.
 
 use std::fmt;
+use std::time::Duration;
 
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use hcp_core::NameError;
 use hcp_etcd::backup::{BackupStore, Moment};
 use kube::Client;
+use tokio::time::timeout;
 
 use super::adapter::connection::Connections;
 use super::bundle::Bundle;
@@ -130,7 +132,11 @@ impl Order {
         let location = connections.location.clone();
         let stores_fold = self.must_store_fold(&connections).await;
         connections.stores_fold = stores_fold;
-        match self.find(connections).boxed().await? {
+        let planned = match self.find(connections).boxed().await {
+            Ok(planned) => planned,
+            Err(stopped) => return Err(self.with_situation(stopped, process).boxed().await),
+        };
+        match planned {
             Planned::Ready(mut plan) if stores_fold => {
                 let revision = plan.backup().map_or(0, |backup| backup.revision);
                 plan.replan_with(self.clone().with_stored_fold(
@@ -142,6 +148,22 @@ impl Order {
             }
             planned => Ok(planned),
         }
+    }
+
+    /// Adds what is down to the error of a plan that was to resume a run, if the journal can be read.
+    async fn with_situation(&self, mut stopped: Stopped, process: &Process) -> Stopped {
+        let resumes = self.wish.direction == Direction::Run && !stopped.has("another-key");
+        if resumes
+            && stopped.unfinished.is_none()
+            && let Ok(connections) = self.connect(process)
+        {
+            stopped.unfinished = match self.wish.task {
+                Task::Restore(_) => situation::<RestoreState>(&connections).await,
+                Task::Move(_) => situation::<MoveState>(&connections).await,
+                Task::Recover(_) => situation::<RecoverState>(&connections).await,
+            };
+        }
+        stopped
     }
 
     /// Returns `true` if the members cannot get a local fold, which goes through `pods/exec`.
@@ -244,6 +266,11 @@ impl Order {
         }
         Ok(Planned::Ready(Box::new(Plan::new(runbook, self.wish.direction).await?)))
     }
+}
+
+async fn situation<S: Stored>(connections: &Connections) -> Option<&'static str> {
+    let read = timeout(Duration::from_secs(3), claim(connections).unfinished::<S>()).await;
+    Some(read.ok()?.ok()??.state.situation())
 }
 
 async fn wanted(

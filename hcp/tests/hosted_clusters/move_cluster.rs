@@ -794,7 +794,7 @@ async fn a_move_is_undone_and_keeps_what_was_written_on_the_destination() {
         let refused = world.plan(&source, &destination_without_agents).await.unwrap_err();
         assert!(refused.to_string().contains("list agentmachines"), "{refused}");
         let refused = world.plan(&source, &world.reader().await).await.unwrap_err().to_string();
-        assert!(refused.contains("must not create"), "{refused}");
+        assert!(refused.contains("lack permission to create"), "{refused}");
         world.refuses_secret_of_a_neighbour().await;
         let repairs = LeaseLogbook::new(source.clone(), NAMESPACE);
         hands_off(&repairs, Some("a person looks at etcd")).await.unwrap();

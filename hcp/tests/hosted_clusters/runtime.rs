@@ -91,7 +91,8 @@ async fn clusters_come_and_go_and_the_page_says_what_is_wrong() {
         .run(listener, stop.clone());
 
     let test = async {
-        shows(port, &["task: has panicked", "<td>healthy, 1 may fail</td><td>now"]).await;
+        let row = r#""etcd">healthy, 1 may fail</td><td data-label="Newest backup">now"#;
+        shows(port, &["task: has panicked", row]).await;
         shows(
             port,
             &["metrics proxy rules: No such file", "NodePool clusters/odd: cannot be read"],
@@ -141,7 +142,7 @@ async fn clusters_come_and_go_and_the_page_says_what_is_wrong() {
 
         etcd.hold_volume("etcd-2", true).await.unwrap();
         etcd.destroy_volume("etcd-2").await.unwrap();
-        shows(port, &["<td>at-risk, 0 may fail", "etcd-2: unreachable"]).await;
+        shows(port, &[r#""etcd">at-risk, 0 may fail"#, "etcd-2: unreachable"]).await;
         stop.cancel();
     };
     tokio::join!(runtime, Box::pin(test));

@@ -95,6 +95,19 @@ async fn a_pod_that_cannot_leave_is_named_and_a_broken_daemon_set_stops_the_roll
         kubectl(&nodes, &format!("label node {node} new=yes")).await;
         updated.push(node);
     }
+    // The oldest node goes first, so node-1 may get its turn only now.
+    let is_named = tokio::sync::Notify::new();
+    let waiting = rollout.next(lacks("new"), |plan| {
+        said = format!("{said}{plan}\n");
+        if plan.to_string().contains("drain-postponed") {
+            is_named.notify_one();
+        }
+    });
+    tokio::select! {
+        ended = tokio::time::timeout(PATIENCE, waiting) => panic!("{ended:?}"),
+        () = is_named.notified() => {}
+    }
+    kubectl(&nodes, "wait deployment/broker --for=condition=Available --timeout=2m").await;
     println!("{said}");
     assert!(
         !updated.contains(&"node-1".to_owned())

@@ -86,13 +86,13 @@ impl Record {
         let stop = CancellationToken::new();
         let mut running = Box::pin(recorder.try_run(stop.clone()));
         tokio::select! {
-                    ended = &mut running => {
-        ended.context("the recording has ended")?;
-        bail!("the recorder has ended")
+            ended = &mut running => {
+                ended.context("the recording has ended")?;
+                bail!("the recorder has ended")
+            }
+            () = reporting => {}
+            received = signal::received() => received?,
         }
-                    () = reporting => {}
-                    received = signal::received() => received?,
-                }
         let stopped = SystemClock.now();
         stop.cancel();
         running.await?;

@@ -134,8 +134,8 @@ reasons! {
         problem: "{kind} {namespace}/{name} is being rolled out, and might not start again after a \
             stop",
         remedy: "wait until the rollout has finished; if the rollout is stuck, revert the change that \
-            started it: in the HostedCluster, or else with: kubectl -n {namespace} rollout undo \
-            {kind}/{name}",
+            started it: in the HostedCluster, or else with 'kubectl -n {namespace} rollout undo \
+            {kind}/{name}'",
         next: [Wait],
     }
     EtcdScaled { side: Side, replicas: i32, members: i32 } = "etcd-scaled" {

@@ -124,10 +124,18 @@ impl Standby {
             found.recovery_point = Some(span.map_or(whole.time, |span| span.until));
             found.objects_time = Some(whole.time);
             connections.open(whole).await?;
-            found.site = engine::attempt(&connections, "", |views, now| {
-                Ok(views.site(Side::Source, now).record()?.identity.clone())
-            })
-            .await?;
+            (found.site, found.start.is_at_source) =
+                engine::attempt(&connections, "", |views, now| {
+                    let (saved, here) = (
+                        &views.site(Side::Source, now).record()?.identity,
+                        views.site(Side::Destination, now),
+                    );
+                    // A cluster without an id does not count as present, even on its own site.
+                    let is_here = begun.is_none()
+                        && here.cluster()?.is_some_and(|own| !own.root.meta.is_deleted);
+                    Ok((saved.clone(), is_here && saved.as_ref() == Some(here.identity()?)))
+                })
+                .await?;
         }
         found.start.key = begun.and_then(|entry| entry.key);
         let wanted = found.start.at.map_or(Wanted::Default, Wanted::At);

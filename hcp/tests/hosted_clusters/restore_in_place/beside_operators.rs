@@ -96,7 +96,7 @@ impl World {
         let is_refused = async || {
             let refused = self.plan(&keeper).await.unwrap_err().to_string();
             refused
-                .contains("must not delete leases.coordination.k8s.io, pods, secrets")
+                .contains("lack permission to delete leases.coordination.k8s.io, pods, secrets")
                 .then_some(())
         };
         eventually("the missing permissions", PATIENCE, is_refused).await.unwrap();
