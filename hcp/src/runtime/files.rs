@@ -1,5 +1,6 @@
 //! [`DumpFiles`]: the status of clusters from a dump, without a connection.
 
+mod compact;
 mod contents;
 pub(crate) mod etcd;
 mod folders;

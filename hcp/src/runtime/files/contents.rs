@@ -3,16 +3,17 @@
 use std::collections::BTreeMap;
 use std::io::{self, Read};
 
-use hcp_core::input::{Input, InputError};
+use hcp_core::input::Input;
 use hcp_core::jiff::{SignedDuration, Timestamp};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+use super::compact::{compact, text_of, times_in};
 use super::etcd;
 use super::layout::is_needed_request;
 use crate::causes::causes;
 use crate::dump::completeness::{self, Completeness};
-use crate::incidents::words::{items, name_of, some_of, text, time};
+use crate::incidents::words::{name_of, some_of, text};
 use crate::runtime::status::{Seen, StatusNotice};
 
 pub(super) const LACKING: &str = "not in the files";
@@ -68,7 +69,7 @@ impl Contents {
                 .map(|saved| self.etcd.insert(saved.namespace.clone(), saved))
                 .err(),
             (_, completeness::FILE) => self.add_failures(&bytes).err(),
-            _ => self.management.add(last, bytes).err().map(|error| causes(&error)),
+            _ => self.management.add(last, bytes).err(),
         };
         let name = if name.is_empty() { "the file" } else { name };
         self.unreadable.extend(problem.map(|problem| format!("{name}: {problem}")));
@@ -122,7 +123,7 @@ impl Contents {
         (self.start().unwrap_or_else(|| self.newest_change()), versions.max())
     }
 
-    fn start(&self) -> Option<Timestamp> {
+    pub(super) fn start(&self) -> Option<Timestamp> {
         let last = self.times.iter().max()?;
         self.times.iter().copied().filter(|time| last.duration_since(*time) < COLLECTION).min()
     }
@@ -191,19 +192,23 @@ impl Contents {
 }
 
 impl Side {
-    fn add(&mut self, name: &str, bytes: Vec<u8>) -> Result<(), InputError> {
-        for object in Input::from_bytes(name, bytes)?.objects() {
-            let object = object?;
-            let mut value = object.to_json()?;
+    fn add(&mut self, name: &str, bytes: Vec<u8>) -> Result<(), String> {
+        for object in Input::from_bytes(name, bytes).map_err(|error| causes(&error))?.objects() {
+            let object = object.map_err(|error| causes(&error))?;
+            let value = object.to_json().map_err(|error| causes(&error))?;
+            // `kubectl` writes the kind of a list after its items.
+            if object.kind().is_empty() && value.get("items").is_some() {
+                return Err("the list was cut short before its kind; get the whole file".to_owned());
+            }
             // OpenShift has its own kinds `Node` and `Machine`.
             let group = text(&value["apiVersion"]).split('/').next().unwrap_or_default();
             if group == "machine.openshift.io" || (object.kind() == "Node" && group.contains('.')) {
                 continue;
             }
-            drop_unjudged(&mut value, object.kind());
+
             let key =
                 (text(&value["metadata"]["namespace"]).to_owned(), name_of(&value).to_owned());
-            self.keep_newer(object.kind(), key, value);
+            self.keep_newer(object.kind(), key, compact(value, object.kind()));
         }
         Ok(())
     }
@@ -253,37 +258,6 @@ fn version_of(object: &Value) -> Option<u64> {
     text(&object["metadata"]["resourceVersion"]).parse().ok()
 }
 
-/// Removes the large parts of an object that no judgement reads.
-fn drop_unjudged(object: &mut Value, kind: &str) {
-    let mut keep = |path: &str, is_kept: &dyn Fn(&str) -> bool| {
-        let all = match object.pointer_mut(path) {
-            Some(Value::Array(all)) => &mut all[..],
-            Some(one) => std::slice::from_mut(one),
-            None => return,
-        };
-        for fields in all.iter_mut().filter_map(Value::as_object_mut) {
-            // A map keeps its capacity, unless it is built anew.
-            *fields = std::mem::take(fields).into_iter().filter(|(key, _)| is_kept(key)).collect();
-        }
-    };
-    keep("/metadata/annotations", &|key| !key.ends_with("/last-applied-configuration"));
-    keep("/metadata/managedFields", &|key| key != "fieldsV1");
-    match kind {
-        "Pod" => {
-            keep("/metadata", &|key| key != "managedFields");
-            keep("/spec", &|key| ["nodeName", "priority", "volumes"].contains(&key));
-            let volumes = object.pointer_mut("/spec/volumes").and_then(Value::as_array_mut);
-            if let Some(volumes) = volumes {
-                let kinds = ["persistentVolumeClaim", "emptyDir"];
-                volumes.retain(|volume| kinds.iter().any(|kind| volume.get(kind).is_some()));
-            }
-        }
-        "Deployment" => keep("/spec", &|key| key != "template"),
-        "Node" => keep("/status", &|key| key != "images"),
-        _ => {}
-    }
-}
-
 pub(super) fn lacking<T>() -> Seen<T> {
     Seen::Absent(LACKING.to_owned())
 }
@@ -295,7 +269,7 @@ pub(super) fn typed<'a, K: DeserializeOwned>(
 ) -> Vec<K> {
     let convert = |object: &Value| {
         // Parsing a text reuses the machine code of the API client.
-        let read = serde_json::from_str(&object.to_string());
+        let read = serde_json::from_str(&text_of(object));
         let line = |error: serde_json::Error| {
             // The position is that in this text, and not in the file.
             let cause =
@@ -314,12 +288,4 @@ fn written_time(line: &str) -> Option<Timestamp> {
     }
     let mut words = line.split(' ');
     format!("{}T{}{}", words.next()?, words.next()?, words.next()?).parse().ok()
-}
-
-fn times_in(object: &Value) -> impl Iterator<Item = Timestamp> {
-    let changes =
-        items(&object["status"]["conditions"]).iter().map(|found| &found["lastTransitionTime"]);
-    changes
-        .chain([&object["metadata"]["creationTimestamp"], &object["lastTimestamp"]])
-        .filter_map(time)
 }

@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::io::{self, Read};
 
 use super::contents::{Contents, is_record};
-use super::layout::{folder_of, has_objects, is_loose};
+use super::layout::{
+    archive_stem, begins_objects, folder_of, has_objects, is_loose, may_have_objects,
+};
 use crate::incidents::words::{name_of, some_of};
 
 const ALL_BYTES: usize = 1 << 30;
@@ -15,7 +17,11 @@ type Path = Vec<String>;
 #[derive(Default)]
 pub(super) struct Folders {
     dumps: BTreeMap<Path, Contents>,
-    /// The folder that has all files so far, and the files that lie directly in that folder.
+    /// The files outside the layout of a dump whose beginning shows that they have objects.
+    saved: BTreeMap<Path, Contents>,
+    /// The folder and the name of each inner archive.
+    archives: Vec<(Path, String)>,
+    /// The folder that has all files so far, and the other YAML and JSON files directly in that folder.
     top: Option<(Path, Contents)>,
     bytes: usize,
 }
@@ -23,16 +29,28 @@ pub(super) struct Folders {
 impl Folders {
     pub(super) fn add(&mut self, name: &str, file: &mut dyn Read) -> io::Result<()> {
         let parts: Vec<_> = name.split('/').collect();
-        if !(is_record(&parts) || is_loose(&parts) || has_objects(&parts)) {
+        let folder: Path = folder_of(&parts).iter().map(ToString::to_string).collect();
+        if archive_stem(name).is_some() {
+            self.archives.push((folder, name.to_owned()));
             return Ok(());
         }
-        let folder: Path = folder_of(&parts).iter().map(ToString::to_string).collect();
+        let mut head = Vec::new();
+        if may_have_objects(&parts) && !is_record(&parts) {
+            // The full read reports an error, with the name of the file.
+            let _ = file.take(512).read_to_end(&mut head);
+        }
+        let (is_saved, file) = (begins_objects(&head), &mut head.as_slice().chain(file));
+        if !(is_saved || is_record(&parts) || is_loose(&parts) || has_objects(&parts)) {
+            return Ok(());
+        }
         let (top, loose) = self.top.get_or_insert_with(|| (folder.clone(), Contents::default()));
         if !folder.starts_with(top) {
             top.truncate(shared_length(top, &folder));
             *loose = Contents::default();
         }
-        if is_record(&parts) || !is_loose(&parts) {
+        if is_saved {
+            self.bytes += self.saved.entry(folder).or_default().add(name, file);
+        } else if is_record(&parts) || !is_loose(&parts) {
             self.bytes += self.dumps.entry(folder).or_default().add(name, file);
         } else if folder == *top {
             self.bytes += loose.add(name, file);
@@ -47,13 +65,17 @@ impl Folders {
     pub(super) fn into_contents(mut self) -> Contents {
         let (top, loose) = self.top.take().unwrap_or_default();
         // Below the top of its archive, a must-gather has loose files that are no objects.
-        if top.is_empty() || self.dumps.values().all(|dump| dump.clusters().is_empty()) {
+        let has_own_files =
+            top.is_empty() || self.dumps.values().all(|dump| dump.clusters().is_empty());
+        let mut all = self.place_other_files();
+        if has_own_files {
             self.dumps.entry(top).or_default().merge(loose);
         }
         self.attach_insides();
-        let mut all = Contents::default();
         while let Some((older, newer)) = self.two_of_one_cluster() {
             let length = shared_length(&older, &newer) + 1;
+            let is_certain =
+                [&older, &newer].iter().all(|path| self.dumps[*path].start().is_some());
             let is_older = |(path, _): &(Path, Contents)| {
                 *path == older || older.get(..length).is_some_and(|top| path.starts_with(top))
             };
@@ -62,7 +84,9 @@ impl Folders {
             let mut lost: Vec<_> = removed.values().flat_map(Contents::clusters).collect();
             lost.retain(|id| self.dumps.values().all(|dump| !dump.clusters().contains(id)));
             let text = format!("./{} is an older dump, and was left out", older.join("/"));
-            if lost.is_empty() {
+            if !is_certain {
+                all.unreadable.push(format!("./{} may be older or newer than ./{}, and was left out; give only the newer folder", older.join("/"), newer.join("/")));
+            } else if lost.is_empty() {
                 all.notes.push(text);
             } else {
                 let lost =
@@ -74,6 +98,41 @@ impl Folders {
             all.merge(dump);
         }
         all
+    }
+
+    /// Makes a dump of each folder with saved objects. Returns the names of the files that are left out.
+    ///
+    /// The extras and archives within a dump are no evidence. An archive beside the dumps may be newer.
+    fn place_other_files(&mut self) -> Contents {
+        let dumps =
+            self.dumps.iter().filter(|(_, dump)| dump.management.objects().next().is_some());
+        let dumps: Vec<Path> = dumps.map(|(path, _)| path.clone()).collect();
+        let is_within_dump = |folder: &Path| dumps.iter().any(|dump| folder.starts_with(dump));
+        let (mut named, mut extras) = (Contents::default(), Vec::new());
+        for (folder, saved) in std::mem::take(&mut self.saved) {
+            if is_within_dump(&folder) && !dumps.contains(&folder) && saved.clusters().is_empty() {
+                extras.push(folder.join("/"));
+            } else {
+                self.dumps.entry(folder).or_default().merge(saved);
+            }
+        }
+        for (folder, name) in std::mem::take(&mut self.archives) {
+            let stem: Path =
+                archive_stem(&name).unwrap_or_default().split('/').map(str::to_owned).collect();
+            if is_within_dump(&folder) || self.dumps.keys().any(|path| path.starts_with(&stem)) {
+                extras.push(name);
+            } else {
+                named
+                    .unreadable
+                    .push(format!("{name}: an inner archive is not opened; give that file alone"));
+            }
+        }
+        if !extras.is_empty() {
+            named
+                .notes
+                .push(format!("these archives and extras were left out: {}", some_of(&extras)));
+        }
+        named
     }
 
     /// Moves each folder `hostedcluster-NAME` into the dump that has this folder.

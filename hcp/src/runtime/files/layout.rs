@@ -20,6 +20,27 @@ pub(super) fn is_loose(parts: &[&str]) -> bool {
     parts == [""] || (layout_start(parts).is_none() && is_manifest(parts))
 }
 
+/// Returns `true` for a file outside the layout under whose name people save the output of `kubectl`.
+pub(super) fn may_have_objects(parts: &[&str]) -> bool {
+    let ending = parts.last().and_then(|file| file.rsplit_once('.')).map(|(_, ending)| ending);
+    is_loose(parts)
+        || (layout_start(parts).is_none() && matches!(ending, None | Some("txt" | "out")))
+}
+
+/// Returns `true` if a file that begins with these bytes has objects, also in UTF-16.
+pub(super) fn begins_objects(head: &[u8]) -> bool {
+    let text: String =
+        head.iter().filter(|byte| (1..128).contains(*byte)).copied().map(char::from).collect();
+    text.contains("\"apiVersion\":") || text.lines().any(|line| line.starts_with("apiVersion:"))
+}
+
+/// Returns the name of an archive without its ending.
+pub(super) fn archive_stem(file: &str) -> Option<&str> {
+    [".tar.gz", ".tgz", ".tar", ".tar.xz", ".zip", ".yaml.gz", ".json.gz"]
+        .iter()
+        .find_map(|ending| file.strip_suffix(ending))
+}
+
 fn is_manifest(parts: &[&str]) -> bool {
     let Some((stem, "yaml" | "yml" | "json")) = parts.last().and_then(|file| file.rsplit_once('.'))
     else {

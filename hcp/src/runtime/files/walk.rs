@@ -73,7 +73,9 @@ fn archive(stream: &mut dyn Read, visit: Visit<'_>) -> io::Result<()> {
     for entry in archive.entries().map_err(damaged)? {
         let mut entry = entry.map_err(damaged)?;
         let name = String::from_utf8_lossy(&entry.path_bytes()).into_owned();
-        visit(name.trim_start_matches("./"), &mut entry)?;
+        if !entry.header().entry_type().is_dir() {
+            visit(name.trim_start_matches("./"), &mut entry)?;
+        }
     }
     // This checks the digest of gzip. A whole tar ends with a second empty block.
     let mut rest = archive.into_inner();

@@ -273,3 +273,36 @@ fn a_pause_that_holds_a_deletion_is_named() {
     }));
     assert!(fleet.clusters[0].problems[0].message.contains("Cluster prod is paused"), "{fleet}");
 }
+
+#[test]
+fn no_file_of_a_ticket_is_left_out_in_silence() {
+    let yaml = |list: String| {
+        format!("apiVersion: v1\nkind: List\nitems: {}", list.parse::<Value>().unwrap()["items"])
+    };
+    let (good, bad) = (yaml(prod(|_| ())), yaml(broken()));
+    let down = "apiVersion: apps/v1\nkind: Deployment\nmetadata: {namespace: clusters-prod, name: kube-apiserver}";
+    for (name, text, expected) in [
+        ("day1/pods.yaml", "apiVersion: v1\nitems:\n- kind: Pod", "cut short"),
+        ("day1/deployments.txt", down, "critical"),
+        ("day1/deployments", down, "critical"),
+        ("more/deployments.yaml", down, "critical"),
+        ("day2/all.yaml", &bad, "may be older or newer"),
+        ("day2.tar.gz", "", "day2.tar.gz: an inner archive"),
+    ] {
+        let fleet = judged(&archive("", &[("day1/all.yaml", &good), (name, text)])).unwrap();
+        assert!(
+            fleet.severity() != Severity::Ok && fleet.to_string().contains(expected),
+            "{name}: {fleet}"
+        );
+    }
+    let harmless = [("day1/all.yaml", &*good), ("day1.tar.gz", ""), ("notes.txt", "a: [b")];
+    assert_eq!(judged(&archive("", &harmless)).unwrap().severity(), Severity::Ok);
+}
+
+#[test]
+fn the_entry_of_the_top_folder_is_no_file() {
+    let (folder, mut tar) = (tempfile::tempdir().unwrap(), tar::Builder::new(Vec::new()));
+    std::fs::write(folder.path().join("all.yaml"), prod(|_| ())).unwrap();
+    tar.append_dir_all("./", &folder).unwrap();
+    assert_eq!(judged(&tar.into_inner().unwrap()).unwrap().severity(), Severity::Ok);
+}

@@ -93,6 +93,7 @@ pub(super) fn card(
             h3 { (problem.headline) }
             div.head {
                 @if let Some(object) = &problem.object { span.object { (object) } }
+                @else if let Some(pool) = &problem.node_pool { span.object { "NodePool " (pool) } }
                 @if let Some(command) = &problem.command { span.next { span.muted { "Next " } code { (command) } } }
             }
             details { summary { "Evidence" } p { (problem.message) } }
