@@ -40,7 +40,7 @@ pub enum NodeState {
     NotReady,
     /// The kubelet is silent. The node's processes may still run.
     Silent,
-    /// The kubelet is silent, and the node has the taint [`OUT_OF_SERVICE`].
+    /// The kubelet is silent, and the node has the taint `node.kubernetes.io/out-of-service`.
     Off,
 }
 

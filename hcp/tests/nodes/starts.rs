@@ -33,6 +33,8 @@ async fn pods_that_could_not_start_again_are_refused_while_the_api_serves() {
     eprintln!("=== the same webhook, for the pods of people");
     add_webhook(&bed, "!request.userInfo.username.startsWith('system:')").await;
     assert_eq!(bed.ctl.json("restore clusters/prod --dry-run").await["warnings"], json!([]));
+    // The controllers of this bed are administrators, so this webhook would deny their pods.
+    bed.kubectl("delete validatingwebhookconfiguration policy").await;
 
     eprintln!("=== the pause of a person");
     bed.ctl.ends("pause clusters/prod --owner on-call --yes", 0).await;
