@@ -10,7 +10,10 @@ const FILE_LIMIT: usize = 4096;
 
 /// A password or another secret text. `Debug` does not show it.
 #[derive(Clone, Eq)]
-pub struct Secret {
+pub struct Secret(Content);
+
+#[derive(Clone, PartialEq, Eq)]
+struct Content {
     text: String,
     /// The regular file from which the text was read.
     file: Option<PathBuf>,
@@ -20,7 +23,7 @@ impl Secret {
     /// Creates a secret.
     #[must_use]
     pub fn new(secret: impl Into<String>) -> Self {
-        Self { text: secret.into(), file: None }
+        Self(Content { text: secret.into(), file: None })
     }
 
     /// Reads a file of one line. Line breaks around it and a byte order mark do not count, but
@@ -34,21 +37,23 @@ impl Secret {
         File::open(&path)?.take(FILE_LIMIT as u64 + 1).read_to_end(&mut bytes)?;
         // A pipe can be read only once.
         let file = Some(path.as_ref()).filter(|path| path.is_file()).map(Path::to_owned);
-        only_line(&bytes).map(|text| Self { text: text.to_owned(), file }).map_err(|problem| {
-            let message = format!("the file {problem}; write the secret as one line of UTF-8");
-            io::Error::new(io::ErrorKind::InvalidData, message)
-        })
+        only_line(&bytes).map(|text| Self(Content { text: text.to_owned(), file })).map_err(
+            |problem| {
+                let message = format!("the file {problem}; write the secret as one line of UTF-8");
+                io::Error::new(io::ErrorKind::InvalidData, message)
+            },
+        )
     }
 
     /// Returns the text. Keep it out of logs, errors and command lines.
     #[must_use]
     pub fn reveal(&self) -> &str {
-        &self.text
+        &self.0.text
     }
 
     /// Returns the present content of the secret's file. Returns the old text during a rotation, and without a file.
     pub(super) fn renewed(&self) -> Self {
-        let read = self.file.as_ref().and_then(|file| Self::from_file(file).ok());
+        let read = self.0.file.as_ref().and_then(|file| Self::from_file(file).ok());
         read.unwrap_or_else(|| self.clone())
     }
 }
@@ -68,7 +73,7 @@ fn only_line(bytes: &[u8]) -> Result<&str, &'static str> {
 
 impl PartialEq for Secret {
     fn eq(&self, other: &Self) -> bool {
-        self.text == other.text
+        self.0.text == other.0.text
     }
 }
 
