@@ -13,7 +13,7 @@ use crate::runbooks::decision::{Decision, Site, SiteView};
 use crate::runbooks::error::Fault;
 use crate::runbooks::location::Side;
 use crate::runbooks::reason::{Refusal, Remedy, Risk, Wait};
-use crate::runbooks::rules::fitness::Needs;
+use crate::runbooks::rules::fitness::{Needs, health_before_stop};
 use crate::runbooks::rules::workloads::{etcd_can_restart, stop};
 use crate::runbooks::view::etcd::Health;
 use crate::runbooks::view::workloads::{API_SERVER, DEPLOYMENT, PodView, Workload, Workloads};
@@ -173,5 +173,17 @@ fn only_the_text_for_rust_names_a_method() {
         let named: Vec<_> =
             texts.filter(|line| line.contains('`') && !line.contains("`age ")).collect();
         assert_eq!(named, [""; 0], "give the reason a `next` instead");
+    }
+}
+
+#[test]
+fn etcd_is_probed_unless_no_majority_runs() {
+    for (ready, stopped, is_probed) in [(0, 2, false), (0, 1, true), (1, 2, true)] {
+        let mut world = World::new();
+        let etcd = &mut world.views.sites[SOURCE].etcd_set().workload;
+        etcd.ready = ready;
+        etcd.pods = vec![PodView { is_etcd_stopped: true, ..PodView::default() }; stopped];
+        let health = health_before_stop(world.views.site(Side::Only, world.now)).unwrap();
+        assert_eq!(health.revision.is_some(), is_probed, "{ready} ready, {stopped} stopped");
     }
 }

@@ -7,7 +7,7 @@ use crate::runbooks::decision::{Decision, Next, Site, all_of, if_answered, refus
 use crate::runbooks::effect::{Effect, PauseProof};
 use crate::runbooks::forecast::{Stops, allows_stop};
 use crate::runbooks::reason::{Refusal, Risk, Wait};
-use crate::runbooks::rules::fitness::health;
+use crate::runbooks::rules::fitness::{health, health_before_stop};
 use crate::runbooks::rules::preparation::{self, Preparation};
 use crate::runbooks::rules::refill::Refill;
 use crate::runbooks::rules::{holds, keys, pause, placement, repairs, workloads};
@@ -163,7 +163,7 @@ fn forbid_repairs(state: &RestoreState, site: Site<'_>) -> Decision<Event> {
         workloads::no_claim_is_deleted(site)?;
         workers::prepare(state, site)?;
         // An undo during the next step must know the data, too.
-        Event::RepairsForbidden(state.old.with_health(health(site)?), site.now)
+        Event::RepairsForbidden(state.old.with_health(health_before_stop(site)?), site.now)
     };
     repairs::forbid(site, &format!("restores the backup of {}", state.backup.time))?;
     Ok(event)
@@ -176,7 +176,7 @@ fn note_stop(state: &RestoreState, site: Site<'_>) -> Decision<Event> {
     if state.is_undo() {
         return Ok(Event::ServersStopped { at, generation, old: state.old.clone() });
     }
-    let mut old = state.old.with_health(health(site)?);
+    let mut old = state.old.with_health(health_before_stop(site)?);
     old.ready = site.workloads()?.ready_members();
     if old.health.revision.is_some() {
         // A broken etcd must not stop its own restore.

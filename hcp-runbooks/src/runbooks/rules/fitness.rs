@@ -88,6 +88,15 @@ pub(crate) fn health(site: Site<'_>) -> Decision<Health> {
     Ok(if_answered(site.etcd())?.map(|etcd| etcd.health).unwrap_or_default())
 }
 
+/// Returns [`health`], but sends no probe if no majority runs. The probe would only wait for its timeout.
+pub(crate) fn health_before_stop(site: Site<'_>) -> Decision<Health> {
+    let lacks_majority = site.workloads()?.etcd_workload().is_some_and(|etcd| {
+        let stopped: i32 = etcd.pods.iter().map(|pod| i32::from(pod.is_etcd_stopped)).sum();
+        etcd.ready == 0 && stopped > etcd.replicas / 2
+    });
+    if lacks_majority { Ok(Health::default()) } else { health(site) }
+}
+
 /// Refuses if most pods are ready, but none answers: this process could not check the data either.
 ///
 /// A member without a quorum stays ready for a minute, also while its liveness probe restarts it.

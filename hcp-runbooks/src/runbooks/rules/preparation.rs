@@ -2,6 +2,7 @@
 //!
 //! This only saves time. If anything is in the way, the script in etcd's own pods does the work.
 
+use super::fitness::health;
 use super::placement::unplaced_members;
 use super::refill::{Refill, etcd_set};
 use super::workloads::{has_ready_pods, scale, states_of, stop_etcd};
@@ -146,7 +147,10 @@ impl Refill {
         if failing.clone().next().is_some() {
             return Ok(Preparation::GivenUp(format!("etcd does not start{}", states_of(failing))));
         }
-        has_ready_pods(site, etcd, self.ready)?;
+        // A readiness probe notices a serving member up to ten seconds late. The API servers need
+        // only one ready pod behind their Service.
+        let all_serve = etcd.ready > 0 && health(site)?.healthy >= self.ready;
+        has_ready_pods(site, etcd, if all_serve { 1 } else { self.ready })?;
         let found = site.hashed_etcd()?;
         let revisions = found.members.iter().filter_map(|member| member.status.as_ref().ok());
         let mut revisions = revisions.map(|status| status.revision).chain(found.health.revision);
@@ -156,7 +160,7 @@ impl Refill {
             // Only after a second start has etcd surely removed the history that fills it.
             return Ok(Preparation::GivenUp("the backup has an alarm".to_owned()));
         }
-        self.start(site)?;
+        self.members_agree(site)?;
         site.apply(Effect::DeleteUrl).map(|()| Preparation::Done)
     }
 }

@@ -65,6 +65,11 @@ impl Refill {
         if self.script.undo {
             return if set.has_script { self.script_has_run(site) } else { Ok(()) };
         }
+        self.members_agree(site)
+    }
+
+    /// Waits until all members but the absent ones answer, and have the same restored data.
+    pub(super) fn members_agree(&self, site: Site<'_>) -> Decision {
         let etcd = site.hashed_etcd()?;
         let table = etcd.table.clone();
         let mut awaited = etcd.members.iter().filter(|member| !self.absent.contains(&member.name));
@@ -79,7 +84,7 @@ impl Refill {
             return wait(Wait::StoresDiffer { side: site.side, table });
         }
         // When the pods start without the script, etcd has removed the history.
-        if etcd.health.has_alarm && !set.has_script {
+        if etcd.health.has_alarm && !etcd_set(site)?.has_script {
             site.apply(Effect::DisarmAlarms)?;
             return wait(Wait::AlarmInBackup { side: site.side });
         }

@@ -99,6 +99,8 @@ pub(crate) struct PodView {
     pub(crate) has_ended: bool,
     /// `true` if a container has started, so that the volumes are mounted.
     pub(crate) has_run: bool,
+    /// `true` if the container `etcd` waits for its start, or has exited.
+    pub(crate) is_etcd_stopped: bool,
     pub(crate) is_ready: bool,
     /// The time from its creation until it was ready, if that can have been a start.
     pub(crate) start_seconds: Option<u64>,
@@ -345,6 +347,10 @@ impl PodView {
             deleted: pod.metadata.deletion_timestamp.as_ref().map(|time| time.0),
             has_ended: !runs(pod),
             has_run: containers(pod).any(|container| container.container_id.is_some()),
+            is_etcd_stopped: containers(pod).any(|container| {
+                container.name == ETCD
+                    && container.state.as_ref().is_some_and(|state| state.running.is_none())
+            }),
             is_ready: is_ready(pod),
             start_seconds: start_seconds(pod),
             failure: failure(pod),
