@@ -51,7 +51,15 @@ impl BackupStore {
         let Ok((_, Some(SharedRun { run, done }))) = self.last_restore(cluster).await else {
             return;
         };
-        let Ok(newest) = self.newest_taken(cluster, None).await else { return };
+        let newest = match self.newest_taken(cluster, None).await {
+            Ok(newest) => newest,
+            Err(error) => {
+                return warn!(
+                    target: "hcp_etcd::unchecked",
+                    "cannot check whether {cluster} has a backup since its restore: {error}"
+                );
+            }
+        };
         if done.len() == run.members.len()
             && newest.is_none_or(|backup| backup.revision < raised_revision(0, run.began))
         {
