@@ -67,7 +67,10 @@ impl NodeRollout {
     /// moment, the one with the earlier name keeps its cordon, and the other one takes its own back.
     pub(super) fn meet_others(&self, plan: &mut Plan, seen: &Seen, now: Timestamp) {
         let (owner, Seen { observed, nodes, .. }) = (&self.drain.owner, seen);
-        let states = observed.nodes.iter().chain(&observed.other_control_plane);
+        // Only control-plane nodes wait for a cordon outside their rollout.
+        let has_control_plane = observed.nodes.iter().any(|node| node.control_plane);
+        let outside = observed.other_control_plane.iter().filter(|_| has_control_plane);
+        let states = observed.nodes.iter().chain(outside);
         let others = states.filter_map(|state| {
             Some((state.name.clone(), DrainRecord(nodes.get(&state.name)?).other_owner(owner)?))
         });

@@ -43,6 +43,11 @@ async fn the_next_control_plane_node_waits_for_etcd_on_the_last() -> Result {
     assert!(step.drained.is_empty() && finds(&step.plan, "control-plane"), "{step:?}");
     report_etcd(client, "cp-0", "second", true).await?;
     assert_eq!(steps(&mut last, 3).await?.drained, ["cp-2"]);
+
+    // This cordon does not hold workers up, so it must not decide between their rollouts.
+    let workers = Cluster::create(client, "beside", 1).await?;
+    let plan = steps(&mut workers.rollout(client, 1), 1).await?.plan;
+    assert!(!finds(&plan, "other-rollout"), "{plan}");
     Ok(())
 }
 
