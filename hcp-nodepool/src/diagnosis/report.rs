@@ -106,6 +106,14 @@ impl fmt::Display for Diagnosis {
                 write!(f, "\n    and {} more", group.len() - SHOWN)?;
             }
             if *stuck {
+                // Each stuck machine is work for a person, so all are named.
+                let others = group
+                    .iter()
+                    .skip(SHOWN)
+                    .filter_map(|hold| hold.node.as_ref().or(hold.machine.as_ref()));
+                for (index, name) in others.enumerate() {
+                    write!(f, "{} {}", if index == 0 { ":" } else { "," }, Printable::new(name))?;
+                }
                 write!(f, "\n    next: {}", cause.remedy())?;
             }
         }
@@ -133,5 +141,24 @@ impl fmt::Display for Hold {
         }
         write!(f, "{}", self.cause)?;
         self.since.iter().try_for_each(|since| write!(f, " (since {since:.0})"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_stuck_node_is_left_unnamed() {
+        let held = |node: char| Hold {
+            node: Some(node.into()),
+            stuck: true,
+            ..Hold::new(Cause::HeldByRestore, None)
+        };
+        let holds = ('a'..='g').map(held).collect();
+        let text =
+            Diagnosis { pool: "pool".into(), state: State::Stuck, holds, unchecked: Vec::new() }
+                .to_string();
+        assert!(text.contains("and 2 more: f, g\n"), "{text}");
     }
 }

@@ -87,6 +87,10 @@ impl Nodes {
         let (which, mut released) = (only.map(named).unwrap_or_default(), Vec::new());
         loop {
             let mut nodes = Self::list(client, &which).await?;
+            if let Some(node) = only.filter(|_| nodes.all.is_empty()) {
+                // An update may delete its node, so a missing node does not fail the undo.
+                tracing::warn!(node, "the cluster has no node of this name, so no drain is undone");
+            }
             nodes.owner = Some(owner.to_owned());
             let mut is_done = true;
             for (name, node) in nodes.all.iter().filter(|(_, node)| nodes.owns(node)) {

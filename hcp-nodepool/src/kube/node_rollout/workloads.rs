@@ -49,7 +49,7 @@ struct Tracked {
     /// For a `DaemonSet`: the boot id and the containers before the update.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     before: Option<(String, BTreeSet<String>)>,
-    /// Whether the workload is ready again, and since when that is so.
+    /// The readiness of the workload, and the time at which the readiness last changed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     state: Option<(bool, Timestamp)>,
 }
