@@ -295,16 +295,16 @@ async fn a_pod_that_cannot_leave_keeps_only_its_own_node_outdated() -> Result {
 
 #[tokio::test]
 async fn seeded_rollouts_end_unless_a_workload_stays_down() -> Result {
-    const APPS: [App; 7] = [Rook, Postgres, Network, Longhorn, Job, Dns, Web];
+    const APPS: [App; 8] = [Rook, Postgres, Network, Longhorn, Job, Dns, Web, Immovable];
     let Some(server) = SERVER.join().await? else { return Ok(()) };
     let mut findings = Vec::new();
-    for seed in 0..hcp_testkit::repeats(7_usize, 70) {
+    for seed in 0..hcp_testkit::repeats(8_usize, 80) {
         let mut hasher = DefaultHasher::new();
         seed.hash(&mut hasher);
         let (bits, first) = (hasher.finish(), APPS[seed % APPS.len()]);
-        let chosen = (0..)
-            .zip(APPS)
-            .filter(|(bit, app)| *app == first || (bits >> (2 * bit)).trailing_zeros() >= 2);
+        let chosen = (0..).zip(APPS).filter(|(bit, app)| {
+            *app == first || (*app != Immovable && (bits >> (2 * bit)).trailing_zeros() >= 2)
+        });
         let apps: Vec<_> = chosen.map(|(_, app)| app).chain([Broker]).collect();
         let mut world = World::new(&server.client, &format!("seed{seed}"), 3, &apps).await?;
         // Each of the first three apps breaks on the last node, and later on any.
@@ -314,6 +314,9 @@ async fn seeded_rollouts_end_unless_a_workload_stays_down() -> Result {
         strategy.deadline = SignedDuration::from_mins(6);
         let plan = world.roll(&mut world.rollout().with_strategy(strategy), 90).await?;
         let is_right = match world.breaks {
+            None if first == Immovable => {
+                !plan.finished && world.updated == [1, 2] && !world.evicted.contains(&Broker)
+            }
             None => plan.finished && world.updated.len() == 3,
             Some((_, node)) => {
                 !plan.finished
