@@ -17,7 +17,7 @@ use crate::incidents::words::{name_of, some_of, text};
 use crate::runtime::status::{Seen, StatusNotice};
 
 pub(super) const LACKING: &str = "not in the files";
-const FILE_BYTES: u64 = 128 << 20;
+pub(super) const FILE_BYTES: u64 = 128 << 20;
 
 /// The longest time that one dump takes. A folder that was used before has older times, too.
 const COLLECTION: SignedDuration = SignedDuration::from_hours(1);

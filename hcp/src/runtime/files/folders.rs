@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::io::{self, Read};
 
-use super::contents::{Contents, is_record};
+use super::contents::{Contents, FILE_BYTES, is_record};
 use super::layout::{
     archive_stem, begins_objects, folder_of, has_objects, is_loose, may_have_objects,
 };
+use super::walk::at;
 use crate::incidents::words::{name_of, some_of};
 
 const ALL_BYTES: usize = 1 << 30;
@@ -17,7 +18,7 @@ type Path = Vec<String>;
 #[derive(Default)]
 pub(super) struct Folders {
     dumps: BTreeMap<Path, Contents>,
-    /// The files outside the layout of a dump whose beginning shows that they have objects.
+    /// The files outside the layout of a dump whose text shows that they have objects.
     saved: BTreeMap<Path, Contents>,
     /// The folder and the name of each inner archive.
     archives: Vec<(Path, String)>,
@@ -35,11 +36,10 @@ impl Folders {
             return Ok(());
         }
         let mut head = Vec::new();
-        if may_have_objects(&parts) && !is_record(&parts) {
-            // The full read reports an error, with the name of the file.
-            let _ = file.take(512).read_to_end(&mut head);
-        }
-        let (is_saved, file) = (begins_objects(&head), &mut head.as_slice().chain(file));
+        let is_saved = may_have_objects(&parts)
+            && !is_record(&parts)
+            && finds_objects(file, &mut head).map_err(at(name))?;
+        let file = &mut head.as_slice().chain(file);
         if !(is_saved || is_record(&parts) || is_loose(&parts) || has_objects(&parts)) {
             return Ok(());
         }
@@ -64,7 +64,7 @@ impl Folders {
     /// Returns the newest dump of each cluster.
     pub(super) fn into_contents(mut self) -> Contents {
         let (top, loose) = self.top.take().unwrap_or_default();
-        // Below the top of its archive, a must-gather has loose files that are no objects.
+        // Below the top of its archive, a must-gather has loose files that contain no Kubernetes objects.
         let has_own_files =
             top.is_empty() || self.dumps.values().all(|dump| dump.clusters().is_empty());
         let mut all = self.place_other_files();
@@ -102,7 +102,7 @@ impl Folders {
 
     /// Makes a dump of each folder with saved objects. Returns the names of the files that are left out.
     ///
-    /// The extras and archives within a dump are no evidence. An archive beside the dumps may be newer.
+    /// The extras and archives within a dump are not judged. An archive beside the dumps may be newer.
     fn place_other_files(&mut self) -> Contents {
         let dumps =
             self.dumps.iter().filter(|(_, dump)| dump.management.objects().next().is_some());
@@ -171,6 +171,17 @@ impl Folders {
         }
         None
     }
+}
+
+/// Reads into `head` until a Kubernetes object begins. Returns `false` if the file has no object.
+fn finds_objects(file: &mut dyn Read, head: &mut Vec<u8>) -> io::Result<bool> {
+    let mut file = file.take(FILE_BYTES);
+    while (&mut file).take(512 + 3 * head.len() as u64).read_to_end(head)? > 0 {
+        if begins_objects(head) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 fn shared_length(one: &Path, other: &Path) -> usize {

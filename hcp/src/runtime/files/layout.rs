@@ -31,7 +31,12 @@ pub(super) fn may_have_objects(parts: &[&str]) -> bool {
 pub(super) fn begins_objects(head: &[u8]) -> bool {
     let text: String =
         head.iter().filter(|byte| (1..128).contains(*byte)).copied().map(char::from).collect();
-    text.contains("\"apiVersion\":") || text.lines().any(|line| line.starts_with("apiVersion:"))
+    // A log can quote an object within a line.
+    let json = "\"apiVersion\":";
+    text[..text.len().min(512)].contains(json)
+        || text
+            .lines()
+            .any(|line| line.starts_with("apiVersion:") || line.trim_start().starts_with(json))
 }
 
 /// Returns the name of an archive without its ending.

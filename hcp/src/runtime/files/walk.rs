@@ -85,6 +85,6 @@ fn archive(stream: &mut dyn Read, visit: Visit<'_>) -> io::Result<()> {
     Ok(())
 }
 
-fn at(name: &str) -> impl Fn(io::Error) -> io::Error {
+pub(super) fn at(name: &str) -> impl Fn(io::Error) -> io::Error {
     move |error| io::Error::new(error.kind(), format!("{name:?}: {error}"))
 }

@@ -281,10 +281,13 @@ fn no_file_of_a_ticket_is_left_out_in_silence() {
     };
     let (good, bad) = (yaml(prod(|_| ())), yaml(broken()));
     let down = "apiVersion: apps/v1\nkind: Deployment\nmetadata: {namespace: clusters-prod, name: kube-apiserver}";
+    let commented = format!("{}{down}", "# saved for the ticket\n".repeat(9_000));
     for (name, text, expected) in [
         ("day1/pods.yaml", "apiVersion: v1\nitems:\n- kind: Pod", "cut short"),
         ("day1/deployments.txt", down, "critical"),
         ("day1/deployments", down, "critical"),
+        ("day1/commented.txt", &commented, "critical"),
+        ("more/commented.yaml", &commented, "critical"),
         ("more/deployments.yaml", down, "critical"),
         ("day2/all.yaml", &bad, "may be older or newer"),
         ("day2.tar.gz", "", "day2.tar.gz: an inner archive"),
@@ -305,4 +308,12 @@ fn the_entry_of_the_top_folder_is_no_file() {
     std::fs::write(folder.path().join("all.yaml"), prod(|_| ())).unwrap();
     tar.append_dir_all("./", &folder).unwrap();
     assert_eq!(judged(&tar.into_inner().unwrap()).unwrap().severity(), Severity::Ok);
+}
+
+#[test]
+fn a_file_that_fails_in_its_first_bytes_is_an_error() {
+    // A folder can be opened, but not read.
+    let mut unreadable = std::fs::File::open(std::env::temp_dir()).unwrap();
+    let error = Folders::default().add("pods.txt", &mut unreadable).unwrap_err();
+    assert!(error.to_string().contains("pods.txt"), "{error}");
 }
