@@ -22,7 +22,7 @@ pub(crate) enum Command {
     ConfirmNodeOff(OfObject),
     /// Give a member of etcd a new volume, if a restore waits to fill that volume
     ReplaceVolume(OfObject),
-    /// Renew the certificates of etcd after the loss of etcd-signer, and restart all members
+    /// Renew the certificates of etcd after the loss of etcd-signer, and restart etcd and the API servers
     RenewEtcdCertificates(OfCluster),
 }
 

@@ -258,6 +258,9 @@ impl fmt::Display for Effect {
             Self::SetMachinePause(objects, None) => write!(f, "unpause {}", joined(objects)),
             Self::Scale(workloads) => write!(f, "scale {}", joined(workloads)),
             Self::DeletePod { name, .. } => write!(f, "delete pod {name}"),
+            Self::KillServers(servers, pods) if servers.is_empty() => {
+                write!(f, "kill {}", joined(pods))
+            }
             Self::KillServers(servers, pods) => {
                 write!(f, "scale [{}], and kill [{}]", joined(servers), joined(pods))
             }

@@ -97,7 +97,7 @@ impl fmt::Display for RemedyPlan {
             SafeRemedy::ReplaceMachine(_) => "If the instance still exists, it is TERMINATED. Its pool starts a new instance.",
             SafeRemedy::ConfirmNodeOff(_) => "No program can check that the node is switched off. If it still runs, its volumes can be damaged.",
             SafeRemedy::ReplaceVolume(_) => "The restore fills the new volume.",
-            SafeRemedy::RenewEtcdCertificates => "All members of etcd restart with the new certificates, so the API is down meanwhile.",
+            SafeRemedy::RenewEtcdCertificates => "All members of etcd and all API servers restart with the new certificates, so the API is down meanwhile.",
         })
     }
 }

@@ -13,7 +13,8 @@ use crate::runbooks::safe_remedy::SafeRemedy::{
     self, AdoptMachine, ConfirmNodeOff, ReleaseMachines, RenewEtcdCertificates, ReplaceMachine,
     ReplaceVolume,
 };
-use crate::runbooks::safe_remedy::decide::changes;
+use crate::runbooks::safe_remedy::decide::{changes, finish};
+use crate::runbooks::view::workloads::{API_SERVER, ETCD};
 
 type Row = (&'static str, SafeRemedy, fn(&mut SiteView));
 
@@ -47,4 +48,24 @@ fn a_remedy_refuses_when_it_would_do_harm() {
         let site = world.views.site(Side::Only, world.now + SignedDuration::from_mins(1));
         (expected, changes(&remedy, site).err().map(Exit::Stopped))
     }));
+}
+
+#[test]
+fn new_certificates_are_not_done_before_a_new_api_server_is_ready() {
+    for (is_new, is_ready, expected) in
+        [(false, true, "KillServers"), (true, false, "DeploymentDown"), (true, true, "Ok(None)")]
+    {
+        let mut world = World::new();
+        world.add_nodes(SOURCE);
+        let (view, now) = (&mut world.views.sites[SOURCE], Some(world.now));
+        view.etcd_certificates.created = now;
+        let others = view.workloads.others.iter_mut().flat_map(|other| &mut other.pods);
+        others.for_each(|pod| pod.created = now);
+        view.workload(ETCD).pods.iter_mut().for_each(|pod| pod.created = now);
+        for pod in &mut view.workload(API_SERVER).pods {
+            (pod.created, pod.is_ready) = (now.filter(|_| is_new), is_ready);
+        }
+        let next = finish(&RenewEtcdCertificates, world.views.site(Side::Only, world.now));
+        assert!(format!("{next:?}").contains(expected), "{next:?}");
+    }
 }

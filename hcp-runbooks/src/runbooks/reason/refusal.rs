@@ -238,7 +238,7 @@ reasons! {
         place: "Secret {namespace}/etcd-signer",
         problem: "the CA in ConfigMap {namespace}/etcd-ca has not signed the certificates of etcd, \
             so a member that restarts cannot join",
-        remedy: "renew the certificates, which restarts all members; you may need no restore then",
+        remedy: "renew the certificates, which restarts etcd and the API servers; you may need no restore then",
         commands: [format!("hcpctl remedy renew-etcd-certificates {cluster}")],
     }
     // The condition under which a remedy is safe does not hold.

@@ -13,7 +13,7 @@ use crate::runbooks::view::etcd::CERTIFICATES;
 use crate::runbooks::view::machines::CapiObject;
 use crate::runbooks::view::object::{Object as _, ids, leaves_first};
 use crate::runbooks::view::placement::NodeState;
-use crate::runbooks::view::workloads::PodView;
+use crate::runbooks::view::workloads::{API_SERVER, PodView};
 
 /// Returns the changes that are safe now, or refuses.
 pub(crate) fn changes(remedy: &SafeRemedy, site: Site<'_>) -> Decision<Vec<Effect>> {
@@ -40,7 +40,15 @@ pub(crate) fn finish(remedy: &SafeRemedy, site: Site<'_>) -> Decision<Option<Ris
         SafeRemedy::RenewEtcdCertificates => {
             site.apply_all(restarts(site)?)?;
             let members = etcd_set(site)?.workload.replicas;
-            Needs { members, ..Needs::data(0, Remedy::RestoreAnew) }.are_met(site).map(|()| None)
+            Needs { members, ..Needs::data(0, Remedy::RestoreAnew) }.are_met(site)?;
+            // The status of the Deployment may still count the deleted pods.
+            let api = site.workloads()?.deployment(API_SERVER).filter(|api| api.replicas > 0);
+            if api.is_some_and(|api| {
+                !api.pods.iter().any(|pod| pod.is_ready && pod.deleted.is_none())
+            }) {
+                return wait(Wait::DeploymentDown { side: site.side, name: API_SERVER.to_owned() });
+            }
+            Ok(None)
         }
     }
 }
@@ -189,16 +197,19 @@ fn renew_certificates(site: Site<'_>) -> Decision<Vec<Effect>> {
     Ok(changes)
 }
 
-/// Returns the deletions of the members that are older than their certificates. etcd reads its CA only at its start.
+/// Returns the deletions of the API servers and members that are older than the certificates. Both read the CA only at their start.
 fn restarts(site: Site<'_>) -> Decision<Vec<Effect>> {
     let Some(issued) = site.etcd_certificates()?.created else {
         return wait(Wait::CertificatesMissing);
     };
-    let pods = etcd_set(site)?.workload.pods.iter();
-    Ok(pods
-        .filter(|pod| pod.deleted.is_none() && pod.created < Some(issued))
-        .map(deletion)
-        .collect())
+    let is_old = |pod: &&PodView| pod.deleted.is_none() && pod.created < Some(issued);
+    let servers = site.workloads()?.servers().into_iter().flat_map(|server| &server.pods);
+    let servers = servers.filter(is_old).map(|pod| pod.name.clone()).collect();
+    // The members come last, because a repeat after a kill acts only while etcd is down.
+    let mut restarts = vec![Effect::KillServers(Vec::new(), servers)];
+    restarts.retain(|restart| !restart.is_empty());
+    restarts.extend(etcd_set(site)?.workload.pods.iter().filter(is_old).map(deletion));
+    Ok(restarts)
 }
 
 fn deletion(pod: &PodView) -> Effect {

@@ -25,6 +25,6 @@ pub enum SafeRemedy {
     ConfirmNodeOff(String),
     /// Gives this member a new volume, if a restore waits to fill that volume. Keeps the old volume.
     ReplaceVolume(String),
-    /// Lets the operator issue etcd's certificates again after the loss of `etcd-signer`, and restarts all members.
+    /// Lets the operator issue etcd's certificates again after the loss of `etcd-signer`, and restarts all members and API servers.
     RenewEtcdCertificates,
 }
