@@ -28,6 +28,12 @@ pub struct Counts {
     pub bytes_in: u64,
     /// Bytes written.
     pub bytes_out: u64,
+    /// Kept samples whose labels equal those of an earlier sample, if a rule changes labels. Prometheus discards these samples.
+    pub collisions: u64,
+    /// The first ten metric names that have collisions.
+    pub collision_names: Vec<String>,
+    /// Kept samples whose later duplicates were not found, because the check remembers at most 900,000 series.
+    pub collisions_unchecked: u64,
 }
 
 impl Counts {
@@ -35,6 +41,26 @@ impl Counts {
     #[must_use]
     pub fn samples_dropped(&self) -> u64 {
         self.dropped_by_rule.iter().sum::<u64>() + self.dropped_without_labels
+    }
+
+    pub(super) fn name_collision(&mut self, name: &str) {
+        let names = &mut self.collision_names;
+        if names.len() < 10 && names.iter().all(|known| known != name) {
+            names.push(name.to_owned());
+        }
+    }
+
+    /// Describes the collisions and their remedy, or the gap in their check.
+    pub(crate) fn collision_warning(&self) -> Option<String> {
+        let Self { collisions, collisions_unchecked, .. } = self;
+        if *collisions > 0 {
+            Some(format!(
+                "the rules give different series the same labels, in {}; samples that Prometheus discards: {collisions}; keep a label that tells these series apart, or drop the series",
+                self.collision_names.join(", ").escape_debug()
+            ))
+        } else {
+            (*collisions_unchecked > 0).then(|| format!("samples that were not checked for equal labels, because too many series are kept: {collisions_unchecked}"))
+        }
     }
 }
 
@@ -53,6 +79,11 @@ impl AddAssign<&Self> for Counts {
         self.lines_skipped += other.lines_skipped;
         self.bytes_in += other.bytes_in;
         self.bytes_out += other.bytes_out;
+        self.collisions += other.collisions;
+        self.collisions_unchecked += other.collisions_unchecked;
+        for name in &other.collision_names {
+            self.name_collision(name);
+        }
     }
 }
 
@@ -85,6 +116,6 @@ impl fmt::Display for Counts {
         if self.lines_skipped > 0 {
             writeln!(f, "malformed lines skipped: {}", self.lines_skipped)?;
         }
-        Ok(())
+        self.collision_warning().map_or(Ok(()), |warning| writeln!(f, "warning: {warning}"))
     }
 }

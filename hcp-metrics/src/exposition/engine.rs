@@ -174,10 +174,11 @@ impl Engine {
             }
             Decision::Rewrite => {
                 let labels = self.decider.labels();
-                if self.family.has(labels.get(METRIC_NAME).unwrap_or_default().as_bytes()) {
+                let new_name = labels.get(METRIC_NAME).unwrap_or_default();
+                if self.family.has(new_name.as_bytes()) {
                     self.family.keep(out);
                 } else {
-                    self.family.keep_renamed();
+                    self.family.keep_renamed(name.as_bytes(), new_name, out);
                 }
                 let rest = &buffer[self.tokens.series.end..line.end];
                 rewrite(labels, rest, out);

@@ -1,6 +1,7 @@
 //! Holds back the metadata of a family until one of its samples is kept.
 
 use super::{Counts, MetricKind};
+use crate::label::NameScheme;
 
 /// The current metric family, and the lines that are held back for it.
 ///
@@ -116,8 +117,22 @@ impl Family {
         }
     }
 
-    /// Records that a sample was kept under a name of another family.
-    pub(crate) fn keep_renamed(&mut self) {
+    /// Records that a sample is kept under a name of another family. If the first kept sample only got a prefix, writes the
+    /// metadata with that prefix. Other renames can join families, and strict parsers refuse a second `TYPE`.
+    pub(crate) fn keep_renamed(&mut self, old: &[u8], new: &str, out: &mut Vec<u8>) {
+        if self.samples < Kept::Renamed
+            && let Some(prefix) = new.as_bytes().strip_suffix(old)
+            && NameScheme::Legacy.allows_metric(new)
+        {
+            for line in self.held.split_inclusive(|byte| *byte == b'\n') {
+                if let Some((keyword @ (b"# HELP " | b"# TYPE " | b"# UNIT "), rest)) =
+                    line.split_at_checked(7)
+                    && rest.starts_with(&self.name)
+                {
+                    out.extend([keyword, prefix, rest].concat());
+                }
+            }
+        }
         self.samples = self.samples.max(Kept::Renamed);
     }
 

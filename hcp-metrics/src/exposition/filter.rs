@@ -1,5 +1,6 @@
 //! The streaming filter.
 
+use super::collisions::TextCollisions;
 use super::engine::{Engine, as_u64};
 use super::{Counts, ExpositionError, FilterOptions};
 use crate::relabel::Rules;
@@ -16,13 +17,14 @@ use crate::relabel::Rules;
 /// rules have renamed.
 ///
 /// No format allows samples that are separated from the metadata of their family. Such samples are kept or dropped like all others, but
-/// have no metadata if it was withheld. If a rule gives a sample a name of another family, the sample stays in its place, without
-/// metadata. If rules make several series equal, all of them are kept.
+/// have no metadata if it was withheld. If a rule gives a sample a name of another family, the sample stays in its place. It keeps
+/// its metadata only if the new name is the old name with a prefix. If rules make several series equal, all of them are kept, and
+/// counted in [`Counts::collisions`].
 ///
 /// Prometheus applies a `TYPE` line to all lines up to the next `TYPE` line, even to other families. If all samples of a histogram are
 /// dropped, its `TYPE` line is dropped, too. The `TYPE` line before it then applies to an untyped family that follows. As a result,
 /// Prometheus 3 can store `le="1"` of that family as `1`, as the target wrote it, instead of `1.0`. To avoid this, give such a family a
-/// type at its target, or compare its bounds as numbers. The same holds for a histogram that the rules rename. And Prometheus 3
+/// type at its target, or compare its bounds as numbers. The same holds for a histogram that loses its metadata in a rename. And Prometheus 3
 /// normalises a bound that a rule has written here, but not one that its own rules write.
 ///
 /// The output, the counts and errors do not depend on how the input is cut into chunks. [`FilterOptions::max_line_bytes`] limits the
@@ -30,6 +32,7 @@ use crate::relabel::Rules;
 #[derive(Debug)]
 pub struct Filter {
     engine: Engine,
+    collisions: Option<TextCollisions>,
     /// The beginning of an incomplete line.
     carry: Vec<u8>,
     /// The length that `carry` must reach before the next attempt to lex it. Earlier attempts would fail or cost too much.
@@ -44,6 +47,7 @@ impl Filter {
     #[must_use]
     pub fn new(rules: Rules, options: FilterOptions) -> Self {
         Self {
+            collisions: TextCollisions::new(&rules, &options),
             engine: Engine::new(rules, options),
             carry: Vec::new(),
             retry_at: 0,
@@ -90,6 +94,9 @@ impl Filter {
         let before = out.len();
         let result = act(self, out);
         self.engine.counts.bytes_out += as_u64(out.len() - before);
+        if let Some(collisions) = &mut self.collisions {
+            collisions.check(&out[before..], &mut self.engine.counts);
+        }
         self.failed = result.as_ref().err().cloned();
         result
     }

@@ -8,6 +8,7 @@
 //! - A series with neither a name nor a label, which Prometheus silently drops. ([`Filter`] only.)
 
 mod change;
+mod collisions;
 mod counts;
 mod decide;
 mod engine;

@@ -68,6 +68,9 @@ pub struct FilterOptions {
     /// Prometheus' setting of this name, for protobuf. If `true`, the default, the rules also see the classic series of a native histogram.
     /// If `false`, its classic buckets are kept or dropped with it.
     pub always_scrape_classic_histograms: bool,
+    /// Counts the series that the rules make equal; see [`Counts::collisions`](super::Counts::collisions). Default: `true`.
+    /// The check takes up to 9 MiB, and runs only if a rule changes labels.
+    pub check_collisions: bool,
 }
 
 impl Default for FilterOptions {
@@ -80,6 +83,7 @@ impl Default for FilterOptions {
             target_labels: None,
             max_family_bytes: 64 << 20,
             always_scrape_classic_histograms: true,
+            check_collisions: true,
         }
     }
 }

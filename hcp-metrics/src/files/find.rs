@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use hcp_core::input::{Document, Input, InputRule};
-use hcp_core::{Finding, JsonPath};
+use hcp_core::{Finding, JsonPath, Severity};
 
 use super::error::FileError;
 use super::list::{RuleFiles, RuleList};
@@ -51,7 +51,7 @@ impl RuleFiles {
     }
 
     /// Does the same as [`Self::find`], but takes a single document of no other known form for an SRE configuration. A list
-    /// alone is then a mistake, because HyperShift cannot read it.
+    /// alone gets a finding, because HyperShift cannot read it.
     ///
     /// # Errors
     ///
@@ -61,6 +61,15 @@ impl RuleFiles {
             ["kind"].iter().chain(&SECTIONS).any(|key| document.get(key).is_some())
         };
         match input.single() {
+            Ok(only) if is_rules(&only) => {
+                let mut found = Self::find(input)?;
+                // With this key, the author has probably forgotten the component.
+                let is_suspect = only.items().any(|rule| rule.get("sourceLabels").is_some());
+                let severity = if is_suspect { Severity::Warning } else { Severity::Notice };
+                let finding = Finding::new(severity, JsonPath::root(), Lint::NoComponent);
+                found.report.findings.push(finding.of(only.place().to_string()));
+                Ok(found)
+            }
             Ok(only) if !only.items().chain([only.clone()]).any(is_known) => {
                 let mut finder = Finder::default();
                 finder.sre(&only);

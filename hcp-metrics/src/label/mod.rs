@@ -86,7 +86,7 @@ impl NameScheme {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum LabelCompat {
-    /// The values as the target wrote them, as in Prometheus 2 and VictoriaMetrics.
+    /// The values as the target wrote them, as in Prometheus 2 and VictoriaMetrics. Protobuf has numbers, which every Prometheus writes as `1.0`.
     Raw,
     /// The values as Prometheus 3 rewrites them. This is the default.
     #[default]

@@ -9,7 +9,7 @@ use crate::transfer::any_filter::FilterError;
 #[derive(Debug, thiserror::Error)]
 pub(super) enum LayerError {
     #[error(
-        "the content type `{0}` is not a metrics format; set the header Content-Type, for example to text/plain"
+        "the content type `{0}` is not a metrics format; set the header Content-Type, for example to text/plain, or name the format with `FilterLayer::with_fallback`"
     )]
     ContentType(String),
     #[error(

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
-use http::header::{ACCEPT, ACCEPT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, LOCATION};
+use http::header::{ACCEPT, ACCEPT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE};
 use http::{HeaderMap, HeaderName, HeaderValue, Method, Request, Response, StatusCode};
 use http_body::Body;
 use http_body_util::Full;
@@ -14,9 +14,9 @@ use super::error::LayerError;
 use super::read::{Kept, read};
 use super::warning::Warning;
 use super::{ActiveRules, BoxError, Settings};
-use crate::exposition::{Counts, ProtobufError, ProtobufErrorKind};
+use crate::exposition::Counts;
 use crate::transfer::accept::{Accept, ContentType, allows_gzip};
-use crate::transfer::any_filter::{AnyFilter, FilterError};
+use crate::transfer::any_filter::AnyFilter;
 use crate::transfer::headers::{is_gzip, joined, shown};
 
 /// The headers of a request that ask for a part of the unfiltered body, or for none.
@@ -39,8 +39,6 @@ pub(super) struct Exchange {
     rules: Arc<ActiveRules>,
     settings: Arc<Settings>,
     is_head: bool,
-    /// The query of the request, if the server was asked for protobuf and could be asked for text.
-    retry: Option<String>,
 }
 
 impl Exchange {
@@ -55,12 +53,7 @@ impl Exchange {
         if is_head {
             *request.method_mut() = Method::GET;
         }
-        let mut accept = Accept::parse(&joined(request.headers(), &ACCEPT));
-        if rules.needs_text.load(Ordering::Relaxed) {
-            accept = accept.without_protobuf();
-        }
-        let query = request.uri().query().unwrap_or_default();
-        let retry = accept.has_protobuf().then(|| query.to_owned());
+        let accept = Accept::parse(&joined(request.headers(), &ACCEPT));
 
         let headers = request.headers_mut();
         let gzip = allows_gzip(&joined(headers, &ACCEPT_ENCODING));
@@ -69,7 +62,7 @@ impl Exchange {
         for name in CONDITIONS {
             headers.remove(name);
         }
-        Self { rules, settings, is_head, retry }
+        Self { rules, settings, is_head }
     }
 
     /// Returns the response with the kept samples, or one that says why there are none.
@@ -91,7 +84,7 @@ impl Exchange {
                 }
                 Response::from_parts(head, kept)
             }
-            Err(error) => self.refuse(&error),
+            Err(error) => refusal(&error),
         };
         let length = response.body().len();
         response.headers_mut().insert(CONTENT_LENGTH, length.into());
@@ -99,17 +92,23 @@ impl Exchange {
     }
 
     fn warn_once(&self, counts: &Counts) {
-        if let Some(warning) = Warning::of(self.rules.rules.rules(), &self.settings.options, counts)
-            && !self.rules.has_warned.swap(true, Ordering::Relaxed)
+        let drops_all = counts.samples_in > 0 && counts.samples_kept == 0;
+        if drops_all && !self.rules.has_warned.swap(true, Ordering::Relaxed) {
+            tracing::warn!("{}", Warning::NothingKept(counts.samples_in));
+        }
+        if let Some(warning) = counts.collision_warning()
+            && !self.rules.has_named_collisions.swap(true, Ordering::Relaxed)
         {
-            tracing::warn!("{warning}; {}", Warning::REMEDY);
+            tracing::warn!("{warning}");
         }
     }
 
     fn filter_for(&self, headers: &HeaderMap) -> Result<(AnyFilter, Kept), LayerError> {
         let content = match joined(headers, &CONTENT_TYPE).as_str() {
             "" => ContentType::TEXT,
-            text => ContentType::parse(text).ok_or_else(|| LayerError::ContentType(shown(text)))?,
+            text => ContentType::parse(text)
+                .or_else(|| self.settings.fallback.map(ContentType::of))
+                .ok_or_else(|| LayerError::ContentType(shown(text)))?,
         };
         let gzip = is_gzip(headers).map_err(LayerError::Encoding)?;
         let limit = self.settings.max_kept_bytes;
@@ -118,33 +117,15 @@ impl Exchange {
         let filter = AnyFilter::new(content.protocol, self.rules.rules.clone(), options);
         Ok((filter, Kept::new(gzip, limit)))
     }
+}
 
-    fn refuse(&self, error: &LayerError) -> Response<Bytes> {
-        let mut response = Response::new(format!("cannot filter the metrics: {error}\n").into());
-        let text = HeaderValue::from_static("text/plain; charset=utf-8");
-        response.headers_mut().insert(CONTENT_TYPE, text);
-        let needs_text = matches!(
-            error,
-            LayerError::Filter(FilterError::Protobuf(ProtobufError {
-                kind: ProtobufErrorKind::NeedsText { .. },
-                ..
-            }))
-        );
-        let error: &dyn Error = error;
-        // The layer cannot copy a request, so the scraper has to repeat it. An address without a
-        // path is right behind any prefix.
-        let again = self.retry.as_ref().filter(|_| needs_text);
-        if let Some(Ok(location)) = again.map(|query| HeaderValue::try_from(format!("?{query}"))) {
-            tracing::warn!(error, "the metrics are served as text, without native histograms");
-            self.rules.needs_text.store(true, Ordering::Relaxed);
-            *response.status_mut() = StatusCode::TEMPORARY_REDIRECT;
-            response.headers_mut().insert(LOCATION, location);
-        } else {
-            tracing::error!(error, "cannot filter the metrics");
-            *response.status_mut() = StatusCode::INTERNAL_SERVER_ERROR;
-        }
-        response
-    }
+fn refusal(error: &LayerError) -> Response<Bytes> {
+    tracing::error!(error = error as &dyn Error, "cannot filter the metrics");
+    let mut response = Response::new(format!("cannot filter the metrics: {error}\n").into());
+    let text = HeaderValue::from_static("text/plain; charset=utf-8");
+    response.headers_mut().insert(CONTENT_TYPE, text);
+    *response.status_mut() = StatusCode::INTERNAL_SERVER_ERROR;
+    response
 }
 
 /// Changes a header, if the request has it.

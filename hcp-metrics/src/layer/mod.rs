@@ -19,10 +19,9 @@
 //! | no `Content-Type` | the same; the body is read as text |
 //! | another path, a status other than 2xx, or no body | the response, unchanged |
 //! | another type or encoding, a malformed body, or too many kept bytes | the status 500 with the cause, which is also logged |
-//! | protobuf that cannot express the result of the rules | a redirect to the same address; your server is then asked for text, until the rules are replaced |
 //!
-//! Prometheus adds `job` and `instance` after this filter. The layer logs one warning if a rule
-//! reads them, or if nothing is kept. See [`FilterOptions::with_target_labels`].
+//! Prometheus adds `job`, `instance` and other target labels after this filter. The layer logs a warning when it gets a rule
+//! that uses them; see [`FilterOptions::with_target_labels`]. It also warns once if nothing is kept, or if series collide.
 //!
 //! The layer holds the kept samples of a response in memory, and never copies the whole response.
 //! It needs no particular runtime.
@@ -33,7 +32,7 @@ mod read;
 mod warning;
 
 use std::pin::Pin;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Poll};
 
@@ -45,7 +44,8 @@ use tower_layer::Layer;
 use tower_service::Service;
 
 use self::exchange::Exchange;
-use crate::exposition::FilterOptions;
+use self::warning::Warning;
+use crate::exposition::{FilterOptions, Format};
 use crate::relabel::Rules;
 
 type BoxError = Box<dyn std::error::Error + Send + Sync>;
@@ -67,9 +67,9 @@ pub struct FilterService<S> {
 #[derive(Debug)]
 struct ActiveRules {
     rules: Rules,
-    /// `true` once protobuf could not express the result of these rules.
-    needs_text: AtomicBool,
+    /// `true` after a warning about target labels.
     has_warned: AtomicBool,
+    has_named_collisions: AtomicBool,
 }
 
 #[derive(Clone, Debug)]
@@ -77,6 +77,7 @@ struct Settings {
     path: String,
     options: FilterOptions,
     max_kept_bytes: usize,
+    fallback: Option<Format>,
 }
 
 impl FilterLayer {
@@ -87,6 +88,7 @@ impl FilterLayer {
             path: "/metrics".to_owned(),
             options: FilterOptions::default(),
             max_kept_bytes: 64 << 20,
+            fallback: None,
         };
         Self { rules: Arc::new(Mutex::new(ActiveRules::new(rules))), settings: Arc::new(settings) }
     }
@@ -107,6 +109,13 @@ impl FilterLayer {
         self
     }
 
+    /// Sets the format of a response with an unknown content type, as `fallback_scrape_protocol` in Prometheus. By default, such a scrape fails.
+    #[must_use]
+    pub fn with_fallback(mut self, format: Format) -> Self {
+        Arc::make_mut(&mut self.settings).fallback = Some(format);
+        self
+    }
+
     /// Limits the kept samples of one response, before compression. The default is 64 MiB.
     #[must_use]
     pub fn with_max_kept_bytes(mut self, bytes: usize) -> Self {
@@ -117,6 +126,21 @@ impl FilterLayer {
     /// Replaces the rules of all services of this layer. Running scrapes keep the old rules.
     pub fn set_rules(&self, rules: Rules) {
         *self.rules.lock().unwrap_or_else(PoisonError::into_inner) = ActiveRules::new(rules);
+        self.warn_of_target_labels();
+    }
+
+    fn active(&self) -> Arc<ActiveRules> {
+        Arc::clone(&self.rules.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    fn warn_of_target_labels(&self) {
+        let active = self.active();
+        let warnings = Warning::of_rules(&active.rules, &self.settings.options);
+        if !warnings.is_empty() && !active.has_warned.swap(true, Ordering::Relaxed) {
+            for warning in warnings {
+                tracing::warn!(target: "hcp_metrics::layer::exchange", "{warning}");
+            }
+        }
     }
 
     /// Prepares a request for the metrics. Returns `None` for other paths.
@@ -124,8 +148,7 @@ impl FilterLayer {
         if request.uri().path().trim_matches('/') != self.settings.path.trim_matches('/') {
             return None;
         }
-        let rules = Arc::clone(&self.rules.lock().unwrap_or_else(PoisonError::into_inner));
-        Some(Exchange::begin(request, rules, Arc::clone(&self.settings)))
+        Some(Exchange::begin(request, self.active(), Arc::clone(&self.settings)))
     }
 }
 
@@ -133,7 +156,7 @@ impl ActiveRules {
     fn new(rules: Rules) -> Arc<Self> {
         Arc::new(Self {
             rules,
-            needs_text: AtomicBool::new(false),
+            has_named_collisions: AtomicBool::new(false),
             has_warned: AtomicBool::new(false),
         })
     }
@@ -143,6 +166,7 @@ impl<S> Layer<S> for FilterLayer {
     type Service = FilterService<S>;
 
     fn layer(&self, inner: S) -> FilterService<S> {
+        self.warn_of_target_labels();
         FilterService { inner, layer: self.clone() }
     }
 }

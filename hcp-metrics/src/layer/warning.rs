@@ -1,32 +1,57 @@
 //! Finds rules that were written for Prometheus, where series have the labels of their target. Pure.
 
-use crate::exposition::{Counts, FilterOptions};
-use crate::relabel::Rule;
+use crate::exposition::FilterOptions;
+use crate::relabel::{Action, Rules};
 
 /// The labels that Prometheus gives every target, and that a server seldom exposes itself.
 const TARGET_LABELS: [&str; 2] = ["job", "instance"];
+/// The labels that prometheus-operator adds, too.
+const KUBERNETES_LABELS: [&str; 5] = ["container", "endpoint", "namespace", "pod", "service"];
+const REMEDY: &str =
+    "remove target labels from the rules, or give them with `FilterOptions::with_target_labels`";
 
 /// A sign that the rules need labels which the series do not have yet.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Warning {
-    #[error("a rule reads the label `{0}`, which Prometheus adds only after this filter")]
-    TargetLabel(&'static str),
-    #[error("the rules drop all {0} samples")]
+    #[error(
+        "a rule reads the label `{0}`; if Prometheus adds this label to the target, the filter sees no value; {REMEDY}"
+    )]
+    Reads(&'static str),
+    #[error(
+        "a rule sets the label `{0}`, which Prometheus renames to `exported_{0}`; set `honor_labels`, or move the rule to Prometheus"
+    )]
+    Sets(&'static str),
+    #[error(
+        "a rule removes the label `{0}`, which Prometheus adds after this filter; move the rule to Prometheus"
+    )]
+    Removes(&'static str),
+    #[error("the rules drop all {0} samples; {REMEDY}")]
     NothingKept(u64),
 }
 
 impl Warning {
-    pub(super) const REMEDY: &str = "remove target labels from the rules, or give them with `FilterOptions::with_target_labels`";
-
-    pub(super) fn of(rules: &[Rule], options: &FilterOptions, counts: &Counts) -> Option<Self> {
-        let is_missing = |label: &&str| {
+    /// Returns a warning for the first use of each target label.
+    pub(super) fn of_rules(rules: &Rules, options: &FilterOptions) -> Vec<Self> {
+        let first_use = |label: &'static str| {
             let mut given = options.target_labels.iter().flat_map(|target| &target.labels);
-            let reads = |rule: &Rule| rule.source_labels.iter().flatten().any(|name| name == label);
-            let first_use = rules.iter().find(|rule| reads(rule) || rule.target_label == *label);
-            first_use.is_some_and(reads) && !given.any(|(name, _)| name == label)
+            let is_given = given.any(|(name, _)| name == label);
+            let found = rules.rules().iter().zip(rules.steps()).find_map(|(rule, step)| {
+                let is_target = rule.target_label == label;
+                let compares = matches!(rule.action, Action::KeepEqual | Action::DropEqual);
+                if matches!(rule.action, Action::LabelDrop | Action::LabelKeep) {
+                    (!step.ignores(label)).then_some(Self::Removes(label))
+                } else if is_given {
+                    None
+                } else if (is_target && compares)
+                    || rule.source_labels.iter().flatten().any(|name| name == label)
+                {
+                    Some(Self::Reads(label))
+                } else {
+                    is_target.then_some(Self::Sets(label))
+                }
+            });
+            found.filter(|found| TARGET_LABELS.contains(&label) || matches!(found, Self::Reads(_)))
         };
-        let drops_all = counts.samples_in > 0 && counts.samples_kept == 0;
-        let missing = TARGET_LABELS.into_iter().find(is_missing).map(Self::TargetLabel);
-        missing.or_else(|| drops_all.then_some(Self::NothingKept(counts.samples_in)))
+        TARGET_LABELS.into_iter().chain(KUBERNETES_LABELS).filter_map(first_use).collect()
     }
 }

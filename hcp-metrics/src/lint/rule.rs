@@ -183,5 +183,8 @@ hcp_core::rules! {
             /// An instruction for the user.
             remedy: &'static str,
         } = "unreadable-rules", "{message}", "{remedy}";
+        /// The rules are a list without a component. Prometheus can use such a list, but HyperShift cannot.
+        NoComponent = "no-component",
+            "HyperShift cannot read a list of rules without a component", "for the ConfigMap sre-metric-set, write a line such as `etcd:` above the list";
     }
 }

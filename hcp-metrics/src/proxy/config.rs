@@ -35,6 +35,7 @@ pub struct Endpoint {
     pub(super) compat: LabelCompat,
     pub(super) fallback: Option<Format>,
     pub(super) protobuf: bool,
+    pub(super) compression: Option<bool>,
     pub(super) always_scrape_classic_histograms: bool,
 }
 
@@ -224,6 +225,7 @@ impl Endpoint {
             compat: LabelCompat::default(),
             fallback: None,
             protobuf: true,
+            compression: None,
             always_scrape_classic_histograms: true,
         }
     }
@@ -259,7 +261,15 @@ impl Endpoint {
         self
     }
 
-    /// If `false`, the proxy never asks for protobuf. This saves the second scrape if the rules always need text. The default is `true`.
+    /// Asks the targets for gzip, or for no compression, as `enable_compression` in Prometheus. Compression saves network traffic,
+    /// and costs the processor time of both sides. By default, it is off only for a loopback address without a custom [`Dialer`].
+    #[must_use]
+    pub const fn with_compression(mut self, enabled: bool) -> Self {
+        self.compression = Some(enabled);
+        self
+    }
+
+    /// If `false`, the proxy never asks for protobuf. This saves the second scrape if some targets have only text. The default is `true`.
     #[must_use]
     pub const fn with_protobuf(mut self, allowed: bool) -> Self {
         self.protobuf = allowed;

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::future::Future;
 use std::io;
+use std::net::IpAddr;
 use std::pin::Pin;
 use std::sync::Arc;
 
@@ -16,7 +17,14 @@ type Opening = Pin<Box<dyn Future<Output = io::Result<Box<dyn Stream>>> + Send>>
 /// Use another function for a tunnel into another network, a Unix socket, or a stream in memory. The proxy adds TLS and HTTP. The timeout of the target
 /// includes the time for opening the connection.
 #[derive(Clone)]
-pub struct Dialer(Arc<dyn Fn(String, u16) -> Opening + Send + Sync>);
+pub struct Dialer(Arc<dyn Fn(String, u16) -> Opening + Send + Sync>, Route);
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Route {
+    Tcp,
+    /// A loopback address may be that of another host.
+    Custom,
+}
 
 /// A connection in both directions.
 pub(super) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
@@ -34,10 +42,20 @@ impl Dialer {
         F: Future<Output = io::Result<S>> + Send + 'static,
         S: AsyncRead + AsyncWrite + Send + Unpin + 'static,
     {
-        Self(Arc::new(move |host, port| {
-            let opening = open(host, port);
-            Box::pin(async move { opening.await.map(|stream| Box::new(stream) as _) })
-        }))
+        Self(
+            Arc::new(move |host, port| {
+                let opening = open(host, port);
+                Box::pin(async move { opening.await.map(|stream| Box::new(stream) as _) })
+            }),
+            Route::Custom,
+        )
+    }
+
+    /// Returns `true` if a connection to this host stays on our machine.
+    pub(super) fn is_local(&self, host: &str) -> bool {
+        self.1 == Route::Tcp
+            && (host == "localhost"
+                || host.parse().is_ok_and(|address: IpAddr| address.is_loopback()))
     }
 
     pub(super) async fn dial(&self, host: &str, port: u16) -> io::Result<Box<dyn Stream>> {
@@ -48,11 +66,12 @@ impl Dialer {
 impl Default for Dialer {
     /// Uses TCP and the resolver of the system.
     fn default() -> Self {
-        Self::new(|host: String, port| async move {
+        let tcp = Self::new(|host: String, port| async move {
             let stream = TcpStream::connect((host, port)).await?;
             stream.set_nodelay(true)?;
             Ok(stream)
-        })
+        });
+        Self(tcp.0, Route::Tcp)
     }
 }
 

@@ -4,7 +4,7 @@ use std::fmt;
 use std::io;
 use std::time::Duration;
 
-use crate::exposition::{ExpositionError, ProtobufError, ProtobufErrorKind};
+use crate::exposition::{ExpositionError, ProtobufError};
 
 use super::limits::Limit;
 
@@ -70,7 +70,7 @@ pub enum ScrapeError {
         "the target responded with OpenMetrics, and other targets of the component with text; make all of them use the same format"
     )]
     MixedFormats,
-    /// The protobuf is not valid, or cannot express the result of the rules.
+    /// The protobuf is not valid.
     #[error("cannot filter the response: {0}")]
     Protobuf(#[source] ProtobufError),
 }
@@ -100,14 +100,6 @@ pub enum ScrapeErrorKind {
 }
 
 impl ScrapeError {
-    /// Returns `true` if the rules need a text format.
-    pub(super) const fn needs_text(&self) -> bool {
-        matches!(
-            self,
-            Self::Protobuf(ProtobufError { kind: ProtobufErrorKind::NeedsText { .. }, .. })
-        )
-    }
-
     /// Returns the kind of the error.
     #[must_use]
     pub const fn kind(&self) -> ScrapeErrorKind {

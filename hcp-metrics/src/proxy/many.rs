@@ -1,6 +1,6 @@
 //! Scrapes several targets at the same time, and merges their samples.
 
-use std::fmt::{Display, Write};
+use std::fmt::Write;
 
 use futures_util::future::join_all;
 use tracing::Instrument;
@@ -77,7 +77,7 @@ impl<'a> Round<'a> {
         self.put_together(collected, &budget, &failures).await.inspect_err(blame).ok()
     }
 
-    /// Scrapes all targets. If their formats differ, or if the rules need text, asks again for text.
+    /// Scrapes all targets. If their formats differ, asks again for text.
     async fn collect_all(self, budget: &Budget) -> (Vec<Collected<'a>>, Failures<'a>) {
         // A target that hangs must leave time to merge and send the samples of the others.
         let within = |eighths| Ask { deadline: self.ask.deadline.eighths(eighths), ..self.ask };
@@ -86,26 +86,16 @@ impl<'a> Round<'a> {
         let results = join_all(targets.map(|target| collect(ask, target, budget))).await;
         let formats = || results.iter().flatten().map(Collected::format);
         let mixed = formats().any(|format| Some(format) != formats().next());
-        let needs_text = results
-            .iter()
-            .any(|result| result.as_ref().is_err_and(|(_, error)| error.needs_text()));
         let text_only = ask.accept.text_only();
         let again = Ask { accept: &text_only, ..within(7) };
         let results = results.into_iter().map(async |result| {
             let target = match result {
-                Ok(one) if (mixed || needs_text) && one.format() != Some(Format::Text) => {
+                Ok(one) if mixed && one.format() != Some(Format::Text) => {
                     budget.give_back(one.text.len());
                     if one.format().is_none() {
-                        self.fall_back(
-                            one.target,
-                            &"another target of the component needs a text format",
-                        );
+                        self.fall_back(one.target);
                     }
                     one.target
-                }
-                Err((target, error)) if error.needs_text() => {
-                    self.fall_back(target, &error);
-                    target
                 }
                 result => return result,
             };
@@ -127,9 +117,10 @@ impl<'a> Round<'a> {
     }
 
     /// Counts and logs that a target is scraped again without protobuf.
-    pub(super) fn fall_back(self, target: &Target, reason: &dyn Display) {
+    fn fall_back(self, target: &Target) {
         self.metrics.fell_back(self.component);
         let (component, target) = (self.component, target.name.as_str());
+        let reason = "another target of the component needs a text format";
         tracing::warn!(component, target, %reason, "scraping again as text, without native histograms");
     }
 

@@ -25,7 +25,7 @@ use super::error::{ScrapeError, ScrapeErrorKind};
 /// | `scrapes_in_flight` | – |
 /// | `received_bytes_total` (after decompression), `sent_bytes_total` (after compression) | `component` |
 /// | `samples_total` | `component`, `verdict`: `kept`, `dropped` |
-/// | `malformed_lines_total` (skipped lines) | `component` |
+/// | `malformed_lines_total` (skipped lines), `collisions_total` (see [`Counts::collisions`]) | `component` |
 /// | `type_conflicts_total`, `duplicate_series_total` (see [Several targets](super#several-targets)) | `component` |
 /// | `protobuf_fallbacks_total` (see [Formats](super#formats)) | `component` |
 /// | `certificate_reloads_total` | `outcome`: `changed`, `failed` |
@@ -40,6 +40,7 @@ pub struct ProxyMetrics {
     pub(super) sent: Family<ComponentLabels, Counter>,
     samples: Family<VerdictLabels, Counter>,
     malformed: Family<ComponentLabels, Counter>,
+    collisions: Family<ComponentLabels, Counter>,
     conflicts: Family<ComponentLabels, Counter>,
     duplicates: Family<ComponentLabels, Counter>,
     fallbacks: Family<ComponentLabels, Counter>,
@@ -103,6 +104,7 @@ impl Default for ProxyMetrics {
             sent: Family::default(),
             samples: Family::default(),
             malformed: Family::default(),
+            collisions: Family::default(),
             conflicts: Family::default(),
             duplicates: Family::default(),
             fallbacks: Family::default(),
@@ -143,6 +145,8 @@ impl ProxyMetrics {
         registry.register("samples", "Samples by the verdict of the rules", self.samples.clone());
         let help = "Malformed lines that were skipped";
         registry.register("malformed_lines", help, self.malformed.clone());
+        let help = "Samples that Prometheus discards, because the rules gave them the labels of another series";
+        registry.register("collisions", help, self.collisions.clone());
         let help = "Metric families with different types in the targets of a component";
         registry.register("type_conflicts", help, self.conflicts.clone());
         let help = "Series that were left out because another target of the component has them";
@@ -189,6 +193,12 @@ impl ProxyMetrics {
         }
         self.malformed.get_or_create(&of(component)).inc_by(counts.lines_skipped);
         self.received.get_or_create(&of(component)).inc_by(counts.bytes_in);
+        let earlier = self.collisions.get_or_create(&of(component)).inc_by(counts.collisions);
+        // The log names the metrics whenever the total has doubled, and not in each scrape.
+        let is_due = earlier == 0 || (earlier + counts.collisions).ilog2() > earlier.ilog2();
+        if is_due && let Some(warning) = counts.collision_warning() {
+            tracing::warn!(component, "{warning}");
+        }
     }
 
     pub(super) fn merged(&self, component: &str, conflicts: u64, duplicates: u64) {

@@ -45,8 +45,8 @@
 //! The proxy supports protobuf, text 0.0.4 and 1.0.0, and OpenMetrics 0.0.1 and 1.0.0. It asks targets for the formats that the scraper accepts, or for
 //! text 0.0.4 if it supports none of them. The target chooses the format of the response.
 //!
-//! Protobuf is filtered into memory, even for one target. If it cannot express the result of the rules, the proxy scrapes again in a text format,
-//! logs the family, and counts `protobuf_fallbacks_total`. That response has no native histograms.
+//! Protobuf is filtered into memory, even for one target. If another target of the endpoint responds with text, the proxy scrapes
+//! again as text, and counts `protobuf_fallbacks_total`. That response has no native histograms.
 
 mod body;
 mod config;

@@ -82,7 +82,8 @@ impl Pump {
     pub(super) async fn open(ask: Ask<'_>, target: &Target) -> Result<Self, ScrapeError> {
         let deadline = ask.deadline.at_most(target.timeout);
         let (left, header_bytes) = (deadline.left(), ask.limits.header_bytes);
-        let answer = upstream::get(ask.dialer, target, ask.accept, left, header_bytes);
+        let gzip = ask.endpoint.compression.unwrap_or_else(|| !ask.dialer.is_local(target.host()));
+        let answer = upstream::get(ask.dialer, target, ask.accept, gzip, left, header_bytes);
         let (head, upstream) = deadline.limit(answer).await??.into_parts();
         if head.status != http::StatusCode::OK {
             return Err(ScrapeError::Status(head.status.as_u16()));
@@ -104,7 +105,7 @@ impl Pump {
         Ok(Self { upstream, arrived, gunzip, filter, guard, deadline, content, counts })
     }
 
-    /// Opens the response, and returns it with its first kept bytes. For protobuf these are all, because any family can need text.
+    /// Opens the response, and returns it with its first kept bytes. For protobuf these are all, because a part of them would look complete.
     pub(super) async fn begin(
         ask: Ask<'_>,
         target: &Target,

@@ -273,15 +273,7 @@ async fn stream(
     mut going: Going,
 ) -> Response<ProxyBody> {
     going.stream(target);
-    let begun = match Pump::begin(round.ask, target).await {
-        Err(error) if error.needs_text() => {
-            round.fall_back(target, &error);
-            let accept = round.ask.accept.without_protobuf();
-            Pump::begin(Ask { accept: &accept, ..round.ask }, target).await
-        }
-        begun => begun,
-    };
-    match begun {
+    match Pump::begin(round.ask, target).await {
         Ok((pump, text)) => {
             let content = pump.content;
             let source = Source::Target(Box::new(pump));

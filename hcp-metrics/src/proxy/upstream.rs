@@ -39,6 +39,7 @@ pub(super) async fn get(
     dialer: &Dialer,
     target: &Target,
     accept: &Accept,
+    gzip: bool,
     timeout: Duration,
     header_bytes: usize,
 ) -> Result<Response<Upstream>, ScrapeError> {
@@ -46,7 +47,7 @@ pub(super) async fn get(
     let handshake =
         http1::Builder::new().max_header_size(header_bytes).handshake(TokioIo::new(stream));
     let (mut sender, connection) = handshake.await.map_err(ScrapeError::Transport)?;
-    let request = request(target, accept, timeout)?;
+    let request = request(target, accept, gzip, timeout)?;
     let mut connection = Some(Box::pin(connection));
     let mut answer = std::pin::pin!(sender.send_request(request));
     let answer = std::future::poll_fn(|cx| {
@@ -117,6 +118,7 @@ async fn connect(dialer: &Dialer, target: &Target) -> Result<Box<dyn Stream>, Sc
 fn request(
     target: &Target,
     accept: &Accept,
+    gzip: bool,
     timeout: Duration,
 ) -> Result<Request<Empty<Bytes>>, ScrapeError> {
     let path = target.url.path_and_query().map_or("/", http::uri::PathAndQuery::as_str);
@@ -128,7 +130,7 @@ fn request(
             HeaderValue::from_static(concat!("hcp-metrics/", env!("CARGO_PKG_VERSION"))),
         )
         .header(ACCEPT, accept.to_string())
-        .header(ACCEPT_ENCODING, HeaderValue::from_static("gzip"))
+        .header(ACCEPT_ENCODING, HeaderValue::from_static(if gzip { "gzip" } else { "identity" }))
         .header(super::TIMEOUT_HEADER, format!("{:.3}", timeout.as_secs_f64()))
         .body(Empty::new())
         .map_err(|error| ScrapeError::Connect(io::Error::other(error)))

@@ -4,7 +4,7 @@ use super::Action;
 
 /// A relabel rule as an operator wrote it. `None` stands for a field that was left out, which is not the same as an empty field.
 ///
-/// serde reads and writes it as a [`RelabelConfig`](super::RelabelConfig), for custom resources.
+/// serde reads and writes it as a [`RelabelConfig`](super::RelabelConfig), for custom resources. It also reads Prometheus' spelling.
 ///
 /// Source: Prometheus, `relabel_config`; prometheus-operator, `RelabelConfig`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -74,6 +74,29 @@ pub(super) struct PrometheusConfig<'a> {
     action: Action,
 }
 
+/// A rule in either spelling. Without a key that tells them apart, it has the spelling of prometheus-operator.
+#[derive(Default, Deserialize)]
+#[serde(deny_unknown_fields, default, expecting = "a relabel rule")]
+struct AnySpelling {
+    #[serde(rename = "sourceLabels")]
+    operator_sources: Option<Vec<String>>,
+    #[serde(rename = "targetLabel")]
+    operator_target: Option<String>,
+    source_labels: Option<Vec<String>>,
+    target_label: Option<String>,
+    separator: Option<String>,
+    #[serde(deserialize_with = "null_as_empty")]
+    regex: Option<String>,
+    modulus: u64,
+    replacement: Option<String>,
+    action: Action,
+}
+
+/// For Prometheus, `regex:` without a value is the empty expression, and not the default.
+fn null_as_empty<'de, D: Deserializer<'de>>(from: D) -> Result<Option<String>, D::Error> {
+    Option::deserialize(from).map(|text| Some(text.unwrap_or_default()))
+}
+
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde hands out references")]
 const fn is_zero(number: &u64) -> bool {
     *number == 0
@@ -125,7 +148,23 @@ impl Serialize for Rule {
 
 impl<'de> Deserialize<'de> for Rule {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        RelabelConfig::deserialize(deserializer).map(Self::from)
+        let rule = AnySpelling::deserialize(deserializer)?;
+        let is_prometheus = rule.source_labels.is_some() || rule.target_label.is_some();
+        if is_prometheus && (rule.operator_sources.is_some() || rule.operator_target.is_some()) {
+            return Err(serde::de::Error::custom(
+                "a rule mixes two spellings; write sourceLabels and targetLabel, or source_labels and target_label",
+            ));
+        }
+        let operator_sources = rule.operator_sources.filter(|names| !names.is_empty());
+        Ok(Self {
+            action: rule.action,
+            source_labels: rule.source_labels.or(operator_sources),
+            separator: rule.separator,
+            regex: rule.regex.filter(|regex| is_prometheus || !regex.is_empty()),
+            modulus: rule.modulus,
+            target_label: rule.target_label.or(rule.operator_target).unwrap_or_default(),
+            replacement: rule.replacement,
+        })
     }
 }
 

@@ -15,26 +15,10 @@ fn did_you_mean<'a>(written: &str, known: &[&'a str]) -> Option<&'a str> {
     let written = plain(written);
     known
         .iter()
-        .map(|name| (distance(&written, &plain(name)), *name))
+        .map(|name| (strsim::levenshtein(&written, &plain(name)), *name))
         .filter(|(distance, name)| *distance <= 2 && *distance < name.len())
         .min_by_key(|(distance, _)| *distance)
         .map(|(_, name)| name)
-}
-
-/// Returns the number of letters to insert, remove or replace to change `a` into `b` (Levenshtein distance).
-fn distance(a: &str, b: &str) -> usize {
-    let b: Vec<char> = b.chars().collect();
-    let mut row: Vec<usize> = (0..=b.len()).collect();
-    for (i, from) in a.chars().enumerate() {
-        let mut diagonal = row[0];
-        row[0] = i + 1;
-        for (j, to) in b.iter().enumerate() {
-            let changed = diagonal + usize::from(from != *to);
-            diagonal = row[j + 1];
-            row[j + 1] = changed.min(diagonal + 1).min(row[j] + 1);
-        }
-    }
-    row[b.len()]
 }
 
 #[cfg(test)]
@@ -54,16 +38,6 @@ mod tests {
             ("", None),
         ] {
             assert_eq!(did_you_mean(written, &known), meant, "{written}");
-        }
-    }
-
-    #[test]
-    fn distance_counts_letters() {
-        for (a, b, expected) in
-            [("", "abc", 3), ("abc", "abc", 0), ("abc", "acb", 2), ("ab", "xab", 1)]
-        {
-            assert_eq!(distance(a, b), expected, "{a} {b}");
-            assert_eq!(distance(b, a), expected, "{b} {a}");
         }
     }
 }

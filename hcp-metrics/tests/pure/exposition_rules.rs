@@ -227,3 +227,14 @@ fn a_huge_family_without_samples_switches_off_no_rule() {
     let rules = [Rule::drop_names("x+"), rule];
     assert_eq!(text(&rules, &(kept + "a{b=\"secret\"} 1\n")), "a{b=\"open\"} 1\n");
 }
+
+#[test]
+fn a_prefixed_family_keeps_its_metadata() {
+    let text = "# HELP h_s Time\n# TYPE h_s histogram\nh_s_bucket{le=\"1\"} 1\nh_s_sum 1\n"
+        .to_owned()
+        + &"#\n".repeat(99);
+    let prefix = Rule::default().with_source_labels(["__name__"]).with_target_label("__name__");
+    let rules = Rules::compile(&[prefix.with_replacement("new_$1")]).unwrap();
+    let (kept, _) = filter(&rules, &FilterOptions::default(), text.as_bytes()).unwrap();
+    assert_eq!(String::from_utf8(kept).unwrap(), text.replace("h_s", "new_h_s"));
+}

@@ -64,7 +64,9 @@ fn rules_are_found_where_people_keep_them() {
     }
     let error = find("[]\n---\n[]").unwrap().select(None).unwrap_err();
     assert_eq!(error.to_string(), r#"2 lists of rules match; name one of ["rules", "rules#2"]"#);
-    assert!(!RuleFiles::find_sre(&Input::from_text(DROP)).unwrap().lint(&[]).unwrap().is_allowed());
+    let alone = RuleFiles::find_sre(&Input::from_text(DROP)).unwrap();
+    let report = alone.lint(&[]).unwrap();
+    assert!(alone.select(None).is_ok() && report.to_string().contains("no-component"), "{report}");
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! The tests that need no other program.
 
+mod collisions;
 mod dashboard_checks;
 mod dashboard_model;
 mod dashboards;

@@ -1,6 +1,6 @@
 //! The filter for protobuf. `tests/servers/real_prometheus` compares it with a real Prometheus.
 
-mod encode;
+pub(crate) mod encode;
 
 use encode::*;
 use hcp_metrics::LabelCompat;
@@ -60,20 +60,39 @@ fn rules_see_each_series_of_a_histogram() {
 }
 
 #[test]
-fn rules_that_tear_a_metric_apart_need_text() {
-    for rule in [
-        Rule::drop_names("h_sum"),
-        Rule::drop_names("h_bucket"),
-        Rule::keep_names("h_bucket"),
-        drop_if("le", r"\+Inf"),
-        Rule::new(Action::LabelDrop).with_regex("le"),
-        set("bound", "le", "$1"),
-        set("name", "__name__", "$1"),
-        set("__name__", "__name__", "${1}_old"),
+fn series_that_no_histogram_can_have_become_metrics_of_their_own() {
+    let totals = |suffix| {
+        [
+            untyped(&format!("h_sum{suffix}"), "a=1", 1.25),
+            untyped(&format!("h_count{suffix}"), "a=1", 3.0),
+        ]
+        .concat()
+    };
+    let buckets = |name, all: &[&str]| {
+        let bucket = |pairs: &&str| message(4, &[labels(pairs), message(3, &[double(1, 3.0)])]);
+        family(name, COUNTER, &all.iter().map(bucket).collect::<Vec<_>>())
+    };
+    let both = &["a=1 le=1.0", "a=1 le=+Inf"];
+    for (rule, expected) in [
+        (Rule::drop_names("h_sum"), [untyped("h_count", "a=1", 3.0), buckets("h_bucket", both)]),
+        (Rule::drop_names("h_bucket"), [totals(""), vec![]]),
+        (Rule::keep_names("h_bucket"), [vec![], buckets("h_bucket", both)]),
+        (drop_if("le", r"\+Inf"), [totals(""), buckets("h_bucket", &both[..1])]),
+        (
+            Rule::new(Action::LabelDrop).with_regex("le"),
+            [totals(""), buckets("h_bucket", &["a=1"; 2])],
+        ),
+        (
+            set("b", "le", "$1"),
+            [totals(""), buckets("h_bucket", &["a=1 b=1.0 le=1.0", "a=1 b=+Inf le=+Inf"])],
+        ),
+        (set("__name__", "__name__", "${1}_old"), [totals("_old"), buckets("h_bucket_old", both)]),
     ] {
         let result = filter(std::slice::from_ref(&rule), &one("h", "a=1", &[1.0], false));
-        assert_eq!(result, Err(Error::NeedsText { family: "h".to_owned() }), "{rule:?}");
+        assert_eq!(result, Ok(expected.concat()), "{rule:?}");
     }
+    let with_native = filter(&[Rule::drop_names(".*_bucket")], &one("h", "a=1", &[1.0], true));
+    assert_eq!(with_native, Ok([one("h", "a=1", &[], true), totals("")].concat()));
 }
 
 #[test]
@@ -86,7 +105,7 @@ fn options_change_what_the_rules_see() {
 
     let raw = FilterOptions::default().with_compat(LabelCompat::Raw);
     assert_eq!(
-        filter_with(&[drop_if("le", "1")], &raw, &body),
+        filter_with(&[drop_if("le", r"1\.0")], &raw, &body),
         Ok(one("h", "pod=x", &[0.5], true))
     );
 

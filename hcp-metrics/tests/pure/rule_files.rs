@@ -198,3 +198,17 @@ proptest! {
         let _ = Rule::list_from_json(&text);
     }
 }
+
+#[test]
+fn serde_reads_both_spellings_as_the_reader_of_files_does() {
+    for (text, is_valid) in [
+        (r#"[{"source_labels": ["a"], "target_label": "b", "regex": ""}]"#, true),
+        (r#"[{"source_labels": ["a"], "action": "drop", "regex": null}]"#, true),
+        (r#"[{"sourceLabels": ["a"], "targetLabel": "b", "regex": ""}]"#, true),
+        (r#"[{"source_labels": ["a"], "targetLabel": "b"}]"#, false),
+        (r#"[{"source": ["a"]}]"#, false),
+    ] {
+        let read = serde_json::from_str::<Vec<Rule>>(text).ok();
+        assert_eq!((read.is_some(), read), (is_valid, Rule::list_from_json(text).ok()), "{text}");
+    }
+}

@@ -9,10 +9,10 @@ use axum::body::Body;
 use axum::routing::{any, get};
 use bytes::Bytes;
 use futures_util::stream;
-use hcp_metrics::exposition::{FilterOptions, TargetLabels};
+use hcp_metrics::exposition::{FilterOptions, Format, TargetLabels};
 use hcp_metrics::layer::FilterLayer;
 use hcp_metrics::relabel::{Rule, Rules};
-use http::{HeaderMap, Method, Request, Response, StatusCode};
+use http::{HeaderMap, Method, Request, Response};
 use http_body_util::Full;
 use hyper::body::Incoming;
 use hyper_util::rt::TokioIo;
@@ -197,28 +197,20 @@ async fn the_server_is_asked_only_for_what_the_filter_reads() {
 }
 
 #[tokio::test]
-async fn rules_that_protobuf_cannot_express_get_text_until_they_are_replaced() {
-    let native = || family("h", HISTOGRAM, &[histogram("", &[1.0], Some(1))]);
-    let negotiate = get(async move |headers: HeaderMap| {
-        if headers["accept"].to_str().expect("text").contains("protobuf") {
-            ([("content-type", PROTOBUF)], native())
-        } else {
-            ([("content-type", TEXT)], b"h_sum 1\nh_count 3\n".to_vec())
-        }
-    });
-    let filter = FilterLayer::new(dropping("h_sum"));
-    let server =
-        Server::start(Router::new().route("/metrics", negotiate).layer(filter.clone())).await;
-    // This server ignores the request, so a second redirect would never end.
-    let stubborn = Server::of(&filter, 200, &[("content-type", PROTOBUF)], &native()).await;
-    let accept = &[("accept", PROTOBUF)];
+async fn dropped_buckets_cost_no_native_histogram() {
+    let native = family("n", HISTOGRAM, &[histogram("", &[], Some(1))]);
+    let body = [native.clone(), family("c", HISTOGRAM, &[histogram("", &[1.0], None)])].concat();
+    let filter = FilterLayer::new(dropping(".*_bucket"));
+    let server = Server::of(&filter, 200, &[("content-type", PROTOBUF)], &body).await;
+    let expected = [native, untyped("c_sum", "", 1.25), untyped("c_count", "", 3.0)];
+    assert_eq!(server.get("/metrics", &[("accept", PROTOBUF)]).await.body, expected.concat());
+}
 
-    let first = server.get("/metrics?a=b", accept).await;
-    assert_eq!((first.status, first.header("location")), (StatusCode::TEMPORARY_REDIRECT, "?a=b"));
-    assert_eq!(server.get("/metrics?a=b", accept).await.good(), "h_count 3\n");
-    assert_eq!(stubborn.get("/metrics", accept).await.status, 500);
-    filter.set_rules(no_rules());
-    assert_eq!(server.get("/metrics", accept).await.body, native());
+#[tokio::test]
+async fn an_unknown_content_type_can_have_a_fallback() {
+    let filter = without_go().with_fallback(Format::Text);
+    let server = Server::of(&filter, 200, &[("content-type", "text/html")], PLAIN.as_bytes()).await;
+    assert_eq!(server.get("/metrics", &[]).await.text(), KEPT);
 }
 
 #[tokio::test]
@@ -241,7 +233,8 @@ async fn rules_that_need_a_target_label_get_one_warning() {
     let _second = tracing::Dispatch::new(tracing_subscriber::fmt().with_writer(io::sink).finish());
     for (label, is_given, warning) in [
         ("job", false, Some("a rule reads the label `job`")),
-        ("namespace", false, Some("the rules drop all 2 samples")),
+        ("namespace", false, Some("a rule reads the label `namespace`")),
+        ("zone", false, Some("the rules drop all 2 samples")),
         ("job", true, None),
     ] {
         let log = tempfile::NamedTempFile::new().unwrap();
@@ -259,5 +252,28 @@ async fn rules_that_need_a_target_label_get_one_warning() {
         let log = std::fs::read_to_string(log).unwrap();
         assert_eq!(log.matches("with_target_labels").count(), warning.iter().len(), "{log}");
         assert!(log.contains(warning.unwrap_or_default()), "{log}");
+    }
+}
+
+#[tokio::test]
+async fn changed_target_labels_are_named_before_any_scrape_and_collisions_once() {
+    let _second = tracing::Dispatch::new(tracing_subscriber::fmt().with_writer(io::sink).finish());
+    for (rule, scrapes, warning) in [
+        ("[{target_label: job, replacement: a}]", 0, "`exported_job`"),
+        ("[{action: labeldrop, regex: inst.*}]", 0, "removes the label `instance`"),
+        ("[{action: labeldrop, regex: id}]", 2, "the same labels, in up;"),
+    ] {
+        let log = tempfile::NamedTempFile::new().unwrap();
+        let logger = tracing_subscriber::fmt().with_writer(log.reopen().unwrap()).finish();
+        let _logging = tracing::subscriber::set_default(logger);
+        let filter = FilterLayer::new(rules(rule));
+        // axum would apply the layer only for its first connection.
+        drop(filter.layer(()));
+        let server = Server::of(&filter, 200, &[], b"up 1\nup{id=\"1\"} 1\n").await;
+        for _ in 0..scrapes {
+            server.get("/metrics", &[]).await;
+        }
+        let log = std::fs::read_to_string(log).unwrap();
+        assert!(log.lines().count() == 1 && log.contains(warning), "{log}");
     }
 }

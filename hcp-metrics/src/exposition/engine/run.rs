@@ -127,7 +127,7 @@ impl Engine {
                 }
             }
             Effect::Changed => {
-                self.write_changed(out);
+                self.write_changed(&text[line.name.clone()], out);
                 run.kept = line.series;
             }
         }
@@ -360,12 +360,11 @@ impl Engine {
     }
 
     /// Writes the series that the rules have just changed.
-    fn write_changed(&mut self, out: &mut Vec<u8>) {
+    fn write_changed(&mut self, old_name: &[u8], out: &mut Vec<u8>) {
         let changer = &self.decider.changer;
-        if changer.new_name().is_none_or(|name| self.family.has(name.as_bytes())) {
-            self.family.keep(out);
-        } else {
-            self.family.keep_renamed();
+        match changer.new_name().filter(|name| !self.family.has(name.as_bytes())) {
+            Some(name) => self.family.keep_renamed(old_name, name, out),
+            None => self.family.keep(out),
         }
         out.extend_from_slice(&changer.series);
         self.counts.samples_kept += 1;

@@ -39,7 +39,11 @@ pub enum ProtobufErrorKind {
     /// A name, a label or a type that is also invalid in text.
     #[error("{}; fix the target or the rules", .0.rule())]
     Invalid(ErrorKind),
-    /// The rules separate series that protobuf writes as one metric, for example by dropping only `_sum`.
+    /// The rules separate series that protobuf writes as one metric.
+    #[deprecated(
+        since = "0.1.3",
+        note = "never returned: the filter writes such series as separate metrics"
+    )]
     #[error(
         "protobuf cannot express what the rules make of {family:?}; treat _count, _sum, le=\"+Inf\" and the native histogram alike, or use text"
     )]

@@ -1,12 +1,13 @@
-//! Collects the kept part of a family, because its length must be written first.
+//! Reads the fields of a family, and passes its kept metrics to the output.
 
-use super::ProtobufErrorKind as Error;
-use super::judge::Judge;
-use super::metric::{Forms, Metric};
-use super::schema::{FAMILY_METRIC, FAMILY_NAME, FAMILY_TYPE, KINDS, Message, put_label};
-use super::wire::{Field, Value, put_bytes, put_delimited, put_message, put_number};
+use super::judge::{Judge, Kept};
+use super::metric::Metric;
+use super::output::{Head, Output};
+use super::schema::{FAMILY_METRIC, FAMILY_NAME, FAMILY_TYPE, KINDS, Message};
+use super::wire::{Field, Value};
+use super::{ProtobufErrorKind as Error, apart};
+use crate::exposition::collisions::Collisions;
 use crate::exposition::{ErrorKind, FilterOptions};
-use crate::label::METRIC_NAME;
 use crate::relabel::Rules;
 
 /// Filters one family after the other, field by field.
@@ -15,14 +16,8 @@ pub(super) struct Family {
     pub(super) judge: Judge,
     pub(super) max_field_bytes: usize,
     max_bytes: usize,
-    /// The labels of the target, encoded.
-    added: Vec<u8>,
     stage: Stage,
-    /// The index of the type in [`KINDS`].
-    kind: usize,
-    own: Draft,
-    /// The last metrics that the rules have given the same new name.
-    renamed: Draft,
+    output: Output,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,31 +28,16 @@ enum Stage {
     Skipped,
 }
 
-/// A family of the output.
-#[derive(Debug, Default)]
-struct Draft {
-    name: String,
-    fields: Vec<u8>,
-    has_metrics: bool,
-}
-
 impl Family {
     pub(super) fn new(rules: Rules, options: &FilterOptions) -> Self {
-        let (judge, mut added) = (Judge::new(rules, options), Vec::new());
-        for (name, value) in
-            judge.decider.target().labels.iter().filter(|(_, value)| !value.is_empty())
-        {
-            put_label(name, value, &mut added);
-        }
+        let collisions = Collisions::new(&rules, options);
+        let judge = Judge::new(rules, options);
         Self {
+            output: Output::new(judge.decider.target(), collisions),
             judge,
             max_field_bytes: options.max_line_bytes,
             max_bytes: options.max_family_bytes,
-            added,
             stage: Stage::Header,
-            kind: 0,
-            own: Draft::default(),
-            renamed: Draft::default(),
         }
     }
 
@@ -70,13 +50,12 @@ impl Family {
         &mut self,
         field: &Field<'a>,
         metric: &mut Metric<'a>,
-        out: &mut Vec<u8>,
     ) -> Result<(), Error> {
         match (field.number, field.value) {
-            (FAMILY_METRIC, Value::Bytes(bytes)) => self.metric(bytes, metric, out)?,
+            (FAMILY_METRIC, Value::Bytes(bytes)) => self.metric(bytes, metric)?,
             _ => self.metadata(field)?,
         }
-        if self.own.fields.len() + self.renamed.fields.len() > self.max_bytes {
+        if self.output.bytes() > self.max_bytes {
             return Err(Error::FamilyTooLong);
         }
         Ok(())
@@ -85,11 +64,8 @@ impl Family {
     /// Writes what is kept, and prepares for the next family.
     pub(super) fn end(&mut self, out: &mut Vec<u8>) {
         self.judge.counts.families_in += 1;
-        self.judge.counts.families_kept +=
-            u64::from(self.own.has_metrics || self.renamed.has_metrics);
-        self.own.flush(out);
-        self.renamed.flush(out);
-        (self.stage, self.kind) = (Stage::Header, 0);
+        self.output.flush(&mut self.judge.counts, out);
+        self.stage = Stage::Header;
     }
 
     fn metadata(&mut self, field: &Field<'_>) -> Result<(), Error> {
@@ -99,88 +75,54 @@ impl Family {
                 return Err(Error::LateHeader);
             }
             (FAMILY_NAME, Value::Bytes(name)) => {
-                self.own.name.replace_range(.., &String::from_utf8_lossy(name));
+                self.output.own.name.replace_range(.., &String::from_utf8_lossy(name));
             }
             (FAMILY_TYPE, Value::Varint(kind)) => {
-                let kind = usize::try_from(kind).ok().filter(|kind| *kind < KINDS.len());
-                self.kind = kind.ok_or(Error::Invalid(ErrorKind::UnknownType))?;
+                let kind = usize::try_from(kind).ok().and_then(|kind| KINDS.get(kind));
+                self.output.own.kind = *kind.ok_or(Error::Invalid(ErrorKind::UnknownType))?;
             }
             _ => {}
         }
-        self.own.fields.extend_from_slice(field.raw);
+        self.output.own.fields.extend_from_slice(field.raw);
         Ok(())
     }
 
-    fn metric<'a>(
-        &mut self,
-        bytes: &'a [u8],
-        metric: &mut Metric<'a>,
-        out: &mut Vec<u8>,
-    ) -> Result<(), Error> {
+    fn metric<'a>(&mut self, bytes: &'a [u8], metric: &mut Metric<'a>) -> Result<(), Error> {
         if self.stage == Stage::Header {
-            if self.own.name.is_empty() {
+            if self.output.own.name.is_empty() {
                 return Err(Error::LateHeader);
             }
-            if !self.judge.begin(&self.own.name, KINDS[self.kind]) {
+            if !self.judge.begin(&self.output.own.name, self.output.own.kind) {
                 self.stage = Stage::Skipped;
                 return Ok(());
             }
             self.stage = Stage::Metrics;
         }
-        metric.read(bytes, KINDS[self.kind]).or(Err(Error::Malformed))?;
+        metric.read(bytes, self.output.own.kind).or(Err(Error::Malformed))?;
         // The rules can read all labels once for each bucket.
         let labels: usize =
             metric.labels.iter().map(|(name, value)| name.len() + value.len()).sum();
-        if (self.own.name.len() + labels).saturating_mul(metric.bounds.len()) > self.max_field_bytes
+        if (self.output.own.name.len() + labels).saturating_mul(metric.bounds.len())
+            > self.max_field_bytes
         {
             return Err(Error::MetricTooLong);
         }
-        if let Some(forms) = self.judge.judge(metric)? {
-            self.keep(metric, forms, out);
+        let (kind, kept_before) = (self.output.own.kind, self.judge.counts.samples_kept);
+        match self.judge.judge(metric)? {
+            Kept::Nothing => {}
+            Kept::Together(forms) => {
+                let (name, changed) = self.judge.result();
+                let samples = self.judge.counts.samples_kept - kept_before;
+                self.output.add_forms(
+                    &Head { name, kind, changed, bound: None, samples },
+                    metric,
+                    forms,
+                );
+            }
+            Kept::Apart(parts) => {
+                apart::write(metric, kind, parts, &mut self.judge, &mut self.output);
+            }
         }
         Ok(())
-    }
-
-    fn keep(&mut self, metric: &Metric<'_>, forms: Forms, out: &mut Vec<u8>) {
-        let changed = self.judge.changed();
-        let draft = match changed.and_then(|labels| labels.get(METRIC_NAME)) {
-            Some(name) if name != self.own.name => self.renamed.switch_to(name, self.kind, out),
-            _ => &mut self.own,
-        };
-        draft.has_metrics = true;
-        if changed.is_none() && self.added.is_empty() && metric.is_whole(forms) {
-            return put_bytes(FAMILY_METRIC, metric.bytes, &mut draft.fields);
-        }
-        put_message(FAMILY_METRIC, &mut draft.fields, |out| {
-            if let Some(labels) = changed {
-                for (name, value) in labels.iter().filter(|(name, _)| *name != METRIC_NAME) {
-                    put_label(name, value, out);
-                }
-            } else {
-                metric.write_labels(out);
-                out.extend_from_slice(&self.added);
-            }
-            metric.write_values(forms, out);
-        });
-    }
-}
-
-impl Draft {
-    fn switch_to(&mut self, name: &str, kind: usize, out: &mut Vec<u8>) -> &mut Self {
-        if self.name != name {
-            self.flush(out);
-            self.name.push_str(name);
-            put_bytes(FAMILY_NAME, name.as_bytes(), &mut self.fields);
-            put_number(FAMILY_TYPE, kind as u64, &mut self.fields);
-        }
-        self
-    }
-
-    fn flush(&mut self, out: &mut Vec<u8>) {
-        if std::mem::take(&mut self.has_metrics) {
-            put_delimited(&self.fields, out);
-        }
-        self.name.clear();
-        self.fields.clear();
     }
 }

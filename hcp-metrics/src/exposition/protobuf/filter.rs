@@ -12,6 +12,9 @@ use crate::relabel::Rules;
 /// The rules see the series that Prometheus makes of each metric. Kept values and unknown fields are copied byte for byte. A renamed
 /// metric keeps its type, but not its help text. Families without kept metrics are left out.
 ///
+/// If no histogram or summary can have exactly the kept series, such as `_sum` and `_count` without buckets, each series becomes a metric
+/// of its own.
+///
 /// If the rules drop a family by name, it is skipped by its length. Its content is not checked, and its samples are not counted.
 ///
 /// The filter holds one metric and the kept part of one family in memory. The result does not depend on how the input is cut into
@@ -59,7 +62,7 @@ impl ProtobufFilter {
     ///
     /// # Errors
     ///
-    /// An error if the input is malformed or exceeds a limit, or if [only text](Error::NeedsText) can express the result. Discard all
+    /// An error if the input is malformed or exceeds a limit. Discard all
     /// output then, because it looks complete. After an error, every call returns the same error.
     pub fn push(&mut self, chunk: &[u8], out: &mut Vec<u8>) -> Result<(), ProtobufError> {
         if self.failed.is_none() {
@@ -112,11 +115,8 @@ impl ProtobufFilter {
     fn read<'a>(&mut self, mut bytes: &'a [u8], out: &mut Vec<u8>) -> Result<&'a [u8], Error> {
         let mut metric = Metric::default();
         while !bytes.is_empty() {
-            let used = if self.left == 0 {
-                self.length(bytes)
-            } else {
-                self.field(bytes, &mut metric, out)
-            };
+            let used =
+                if self.left == 0 { self.length(bytes) } else { self.field(bytes, &mut metric) };
             let Some(used) = used? else { break };
             self.family.judge.counts.bytes_in += used as u64;
             bytes = &bytes[used..];
@@ -148,7 +148,6 @@ impl ProtobufFilter {
         &mut self,
         bytes: &'a [u8],
         metric: &mut Metric<'a>,
-        out: &mut Vec<u8>,
     ) -> Result<Option<usize>, Error> {
         if self.family.is_skipped() {
             let used = bytes.len().min(self.left);
@@ -158,7 +157,7 @@ impl ProtobufFilter {
         let available = bytes.len().min(self.left).min(self.family.max_field_bytes);
         match take_field(&mut &bytes[..available]) {
             Ok(Some(field)) => {
-                self.family.field(&field, metric, out)?;
+                self.family.field(&field, metric)?;
                 self.left -= field.raw.len();
                 Ok(Some(field.raw.len()))
             }

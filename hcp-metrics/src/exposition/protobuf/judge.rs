@@ -1,4 +1,4 @@
-//! Applies the rules to each series of a metric, and checks that the results are one metric again.
+//! Applies the rules to each series of a metric, and finds out whether the results are still one metric.
 //!
 //! Source of the series: Prometheus, `model/textparse/protobufparse.go`.
 
@@ -9,7 +9,7 @@ use super::metric::{Forms, Metric};
 use crate::exposition::decide::{Decider, Decision};
 use crate::exposition::number::format_openmetrics;
 use crate::exposition::{Counts, FilterOptions, MetricKind};
-use crate::label::{LabelCompat, Labels, METRIC_NAME};
+use crate::label::{Labels, METRIC_NAME};
 use crate::relabel::{Part, Rules};
 
 /// The maximum number of bounds that are remembered.
@@ -17,7 +17,7 @@ const MOST_BOUNDS: usize = 1024;
 
 /// The kinds of series of a metric.
 #[derive(Clone, Copy, Debug)]
-enum Series {
+pub(super) enum Series {
     /// A counter, a gauge, a quantile or a native histogram.
     Plain,
     Count,
@@ -36,13 +36,34 @@ enum Identity {
     Unchanged,
     /// They are in [`Judge::changed`].
     Changed,
+    /// The rules have changed the series in different ways.
+    Mixed,
+}
+
+/// The part of a metric that the rules keep.
+pub(super) enum Kept {
+    Nothing,
+    /// The kept series are one metric.
+    Together(Forms),
+    /// Each kept series needs a metric of its own.
+    Apart(Parts),
+}
+
+/// The kept series of a histogram or summary, besides the bounds that the metric has.
+#[derive(Clone, Copy, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the rules decide about each series alone")]
+pub(super) struct Parts {
+    pub(super) native: bool,
+    pub(super) count: bool,
+    pub(super) sum: bool,
+    /// The bucket `+Inf`, if the target has left it out.
+    pub(super) implied_bucket: bool,
 }
 
 #[derive(Debug)]
 pub(super) struct Judge {
     pub(super) decider: Decider,
     pub(super) counts: Counts,
-    compat: LabelCompat,
     always_classic: bool,
     kind: MetricKind,
     /// The name of each of [`Series`] in the current family, and the decision if the name settles it.
@@ -65,7 +86,6 @@ impl Judge {
         Self {
             counts: Counts { dropped_by_rule: vec![0; rules.rules().len()], ..Counts::default() },
             decider: Decider::new(rules, options),
-            compat: options.compat,
             always_classic: options.always_scrape_classic_histograms,
             kind: MetricKind::Unknown,
             names: Default::default(),
@@ -99,8 +119,8 @@ impl Judge {
         !self.names[..count].iter().all(|(_, settled)| matches!(settled, Some(Decision::Drop(_))))
     }
 
-    /// Returns the kept forms of the metric, if any, and marks the dropped bounds.
-    pub(super) fn judge(&mut self, metric: &mut Metric<'_>) -> Result<Option<Forms>, Error> {
+    /// Returns the kept part of the metric, and marks the dropped bounds.
+    pub(super) fn judge(&mut self, metric: &mut Metric<'_>) -> Result<Kept, Error> {
         let bounded = self.bounded();
         let is_exposed = |name: &str| metric.labels.iter().any(|label| label.0 == name.as_bytes());
         let has_added = is_exposed(METRIC_NAME)
@@ -112,26 +132,52 @@ impl Judge {
             !has_added && metric.labels.is_sorted_by(|one, next| one.0.iter().lt(next.0));
         self.identity = Identity::Open;
         let Some((series, label)) = bounded else {
-            return Ok(self.keeps(metric, Series::Plain)?.then_some(Forms::Classic));
+            let is_kept = self.keeps(metric, Series::Plain)?;
+            return Ok(if is_kept { Kept::Together(Forms::Classic) } else { Kept::Nothing });
         };
         let has_classic = !metric.is_native || (self.always_classic && !metric.bounds.is_empty());
         let native = metric.is_native && self.keeps(metric, Series::Plain)?;
-        let classic = has_classic && self.keeps_classic(metric, series, label)?;
-        Ok(match (native, classic) {
-            (true, true) => Some(Forms::Both),
-            (true, false) => Some(Forms::Native),
-            (false, true) => Some(Forms::Classic),
-            (false, false) => None,
+        let mut parts = Parts { native, ..Parts::default() };
+        let is_torn = has_classic && self.judge_classic(metric, (series, label), &mut parts)?;
+        Ok(match (native, parts.count) {
+            // A native histogram alone is one series, so any labels fit.
+            _ if is_torn || (has_classic && self.identity == Identity::Mixed) => Kept::Apart(parts),
+            (true, true) => Kept::Together(Forms::Both),
+            (true, false) => Kept::Together(Forms::Native),
+            (false, true) => Kept::Together(Forms::Classic),
+            (false, false) => Kept::Nothing,
         })
     }
 
-    /// Returns the labels of the last metric if the rules have changed them. `__name__` is the name of its family.
-    pub(super) fn changed(&self) -> Option<&Labels> {
-        (self.identity == Identity::Changed).then_some(&self.changed)
+    /// Returns the name of one kept series of the last metric, and its labels if the rules may have changed them.
+    pub(super) fn relabel(
+        &mut self,
+        metric: &Metric<'_>,
+        series: Series,
+        bound: Option<(&str, &str)>,
+    ) -> (&str, Option<&Labels>) {
+        let name = &self.names[series as usize].0;
+        if self.identity == Identity::Unchanged {
+            return (name, None);
+        }
+        self.decider.decide_pairs(name, &metric.pairs().chain(bound));
+        let labels = self.decider.labels();
+        (labels.get(METRIC_NAME).unwrap_or(name), Some(labels))
+    }
+
+    /// Returns the name of the last metric's family, and the metric's labels if the rules have changed them.
+    pub(super) fn result(&self) -> (&str, Option<&Labels>) {
+        let labels = match self.identity {
+            Identity::Open | Identity::Unchanged => None,
+            Identity::Changed => Some(&self.changed),
+            Identity::Mixed => Some(self.decider.labels()),
+        };
+        let own = &self.names[Series::Plain as usize].0;
+        (labels.and_then(|labels| labels.get(METRIC_NAME)).unwrap_or(own), labels)
     }
 
     /// Returns the series of this family that have a bound, and the label for it.
-    const fn bounded(&self) -> Option<(Series, &'static str)> {
+    pub(super) const fn bounded(&self) -> Option<(Series, &'static str)> {
         match self.kind {
             MetricKind::Summary => Some((Series::Plain, "quantile")),
             MetricKind::Histogram | MetricKind::GaugeHistogram => Some((Series::Bucket, "le")),
@@ -139,15 +185,17 @@ impl Judge {
         }
     }
 
-    /// A reader always derives `_count`, `_sum` and the bucket `+Inf` from a metric, so no series can be kept without them.
-    fn keeps_classic(
+    /// Returns `true` if one metric cannot have exactly the kept series. A reader always derives `_count`, `_sum` and the
+    /// bucket `+Inf` from a metric.
+    fn judge_classic(
         &mut self,
         metric: &mut Metric<'_>,
-        series: Series,
-        label: &str,
+        (series, label): (Series, &str),
+        parts: &mut Parts,
     ) -> Result<bool, Error> {
-        let is_kept = self.keeps(metric, Series::Count)?;
-        let mut is_torn = is_kept != self.keeps(metric, Series::Sum)?;
+        parts.count = self.keeps(metric, Series::Count)?;
+        parts.sum = self.keeps(metric, Series::Sum)?;
+        let mut is_torn = parts.count != parts.sum;
         let is_histogram = matches!(series, Series::Bucket);
         let implies_last =
             is_histogram && metric.bounds.last().is_none_or(|last| last.value != f64::INFINITY);
@@ -156,21 +204,23 @@ impl Judge {
             let value = metric.bounds.get(index).map_or(f64::INFINITY, |bound| bound.value);
             let decision = match common {
                 Some(decision) => decision,
-                None => self.decide_bound(metric, series, (label, value))?,
+                None => self.decide_bound(metric, series, (label, value)),
             };
             common = (self.is_regular && self.part_of_bound == Part::None).then_some(decision);
             let keeps_bound = self.count(decision)?;
             let is_necessary = is_histogram && value == f64::INFINITY;
-            is_torn |= keeps_bound != is_kept && (keeps_bound || is_necessary);
+            is_torn |= keeps_bound != parts.count && (keeps_bound || is_necessary);
             if let Some(bound) = metric.bounds.get_mut(index) {
                 bound.is_kept = keeps_bound;
+            } else {
+                parts.implied_bucket = keeps_bound;
             }
         }
-        if is_torn { Err(self.needs_text()) } else { Ok(is_kept) }
+        Ok(is_torn)
     }
 
     fn keeps(&mut self, metric: &Metric<'_>, series: Series) -> Result<bool, Error> {
-        let decision = self.decide(metric, series, None)?;
+        let decision = self.decide(metric, series, None);
         self.count(decision)
     }
 
@@ -179,25 +229,22 @@ impl Judge {
         metric: &Metric<'_>,
         series: Series,
         (label, value): (&str, f64),
-    ) -> Result<Decision, Error> {
+    ) -> Decision {
         let is_sole = self.is_regular && self.part_of_bound == Part::Sole;
         if is_sole && let Some(decision) = self.by_bound.get(&value.to_bits()) {
-            return Ok(*decision);
+            return *decision;
         }
         if self.texts.len() >= MOST_BOUNDS {
             self.texts.clear();
             self.by_bound.clear();
         }
         let text = self.texts.remove(&value.to_bits()).unwrap_or_else(|| format_openmetrics(value));
-        // The raw form is the one that a Go target writes in text.
-        let shown =
-            text.strip_suffix(".0").filter(|_| self.compat == LabelCompat::Raw).unwrap_or(&text);
-        let decision = self.decide(metric, series, Some((label, shown)))?;
+        let decision = self.decide(metric, series, Some((label, &text)));
         self.texts.insert(value.to_bits(), text);
         if is_sole {
             self.by_bound.insert(value.to_bits(), decision);
         }
-        Ok(decision)
+        decision
     }
 
     fn decide(
@@ -205,7 +252,7 @@ impl Judge {
         metric: &Metric<'_>,
         series: Series,
         bound: Option<(&str, &str)>,
-    ) -> Result<Decision, Error> {
+    ) -> Decision {
         let (name, settled) = &self.names[series as usize];
         if self.is_regular {
             let value = |label: &str| match bound {
@@ -214,16 +261,14 @@ impl Judge {
             };
             let decision = settled.unwrap_or_else(|| self.decider.decide_by(name, value));
             if decision != Decision::Rewrite {
-                return Ok(decision);
+                return decision;
             }
         }
-        let text = |bytes| std::str::from_utf8(bytes).unwrap_or_default();
-        let labels = metric.labels.iter().map(|(name, value)| (text(name), text(value)));
-        let decision = self.decider.decide_pairs(name, &labels.chain(bound));
+        let decision = self.decider.decide_pairs(name, &metric.pairs().chain(bound));
         if decision == Decision::Rewrite && self.adopt(series, bound).is_none() {
-            return Err(self.needs_text());
+            self.identity = Identity::Mixed;
         }
-        Ok(decision)
+        decision
     }
 
     /// Takes the labels that the rules have just made as those of the metric. Returns `None` if that is not possible.
@@ -246,7 +291,7 @@ impl Judge {
             std::mem::swap(&mut self.changed, &mut self.scratch);
             return Some(());
         }
-        (self.changed() == Some(&self.scratch)).then_some(())
+        (self.identity == Identity::Changed && self.changed == self.scratch).then_some(())
     }
 
     /// Counts a series. Returns `true` if it is kept.
@@ -254,8 +299,12 @@ impl Judge {
     fn count(&mut self, decision: Decision) -> Result<bool, Error> {
         match decision {
             Decision::Invalid(kind) => return Err(Error::Invalid(kind)),
-            Decision::Keep if self.identity == Identity::Changed => return Err(self.needs_text()),
-            Decision::Keep => self.identity = Identity::Unchanged,
+            Decision::Keep => {
+                self.identity = match self.identity {
+                    Identity::Open | Identity::Unchanged => Identity::Unchanged,
+                    Identity::Changed | Identity::Mixed => Identity::Mixed,
+                };
+            }
             Decision::Rewrite => {}
             Decision::Drop(rule) => self.counts.dropped_by_rule[rule] += 1,
             Decision::NoLabels => self.counts.dropped_without_labels += 1,
@@ -264,12 +313,5 @@ impl Judge {
         self.counts.samples_in += 1;
         self.counts.samples_kept += u64::from(is_kept);
         Ok(is_kept)
-    }
-
-    #[cold]
-    fn needs_text(&self) -> Error {
-        Error::NeedsText {
-            family: self.names[Series::Plain as usize].0.chars().take(200).collect(),
-        }
     }
 }

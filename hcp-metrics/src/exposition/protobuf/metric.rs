@@ -80,6 +80,20 @@ impl<'a> Metric<'a> {
         self.labels.iter().find(|label| label.0 == name.as_bytes()).map_or(&[], |label| label.1)
     }
 
+    pub(super) fn pairs(&self) -> impl Iterator<Item = (&str, &str)> + Clone {
+        let text = |bytes| std::str::from_utf8(bytes).unwrap_or_default();
+        self.labels.iter().map(move |(name, value)| (text(name), text(value)))
+    }
+
+    /// Returns the content of the histogram or summary.
+    pub(super) fn composite(&self) -> &'a [u8] {
+        let content = fields(self.bytes).find_map(|field| match field.value {
+            Value::Bytes(bytes) if Some(field.number) == self.composite => Some(bytes),
+            _ => None,
+        });
+        content.unwrap_or_default()
+    }
+
     /// Returns `true` if no part of the metric is dropped.
     pub(super) fn is_whole(&self, forms: Forms) -> bool {
         (forms != Forms::Classic || !self.is_native)

@@ -1,10 +1,12 @@
 //! Prometheus' delimited protobuf format.
 
+mod apart;
 mod error;
 mod family;
 mod filter;
 mod judge;
 pub(crate) mod metric;
+mod output;
 pub(crate) mod schema;
 pub(crate) mod wire;
 

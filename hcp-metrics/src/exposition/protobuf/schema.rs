@@ -12,7 +12,13 @@ pub(crate) const FAMILY_METRIC: u64 = 4;
 pub(crate) const METRIC_LABEL: u64 = 1;
 pub(crate) const METRIC_COUNTER: u64 = 3;
 pub(super) const METRIC_SUMMARY: u64 = 4;
+pub(super) const METRIC_UNTYPED: u64 = 5;
+pub(super) const METRIC_TIMESTAMP: u64 = 6;
 pub(super) const METRIC_HISTOGRAM: u64 = 7;
+pub(super) const COUNTER_EXEMPLAR: u64 = 2;
+pub(super) const BUCKET_EXEMPLAR: u64 = 3;
+/// The sum of a histogram or summary, and the value of a quantile.
+pub(super) const SUM_OR_VALUE: u64 = 2;
 pub(crate) const COUNTER_VALUE: u64 = 1;
 pub(super) const LABEL_NAME: u64 = 1;
 pub(super) const LABEL_VALUE: u64 = 2;

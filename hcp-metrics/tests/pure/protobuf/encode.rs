@@ -55,3 +55,8 @@ pub(crate) fn histogram(pairs: &str, bounds: &[f64], native: Option<u64>) -> Vec
     fields.extend(bounds.iter().map(|bound| message(3, &[number(1, 3), double(2, *bound)])));
     message(4, &[labels(pairs), message(7, &fields)])
 }
+
+/// Writes an untyped family with one sample.
+pub(crate) fn untyped(name: &str, pairs: &str, value: f64) -> Vec<u8> {
+    family(name, 3, &[message(4, &[labels(pairs), message(5, &[double(1, value)])])])
+}

@@ -1,7 +1,7 @@
 //! The formats that the proxy requests from targets, and the content type that it returns.
 
 use hcp_metrics::exposition::Format;
-use hcp_metrics::proxy::{Endpoint, ProxyConfig};
+use hcp_metrics::proxy::{Dialer, Endpoint, ProxyConfig};
 
 use crate::proxy::harness::*;
 
@@ -42,7 +42,7 @@ async fn the_proxy_requests_formats_that_it_and_the_scraper_can_read() {
         assert_eq!(answer.header("vary"), "Accept, Accept-Encoding");
         assert_eq!(answer.good(), "a 1\n");
         assert_eq!(target.header("accept").as_deref(), Some(passed));
-        assert_eq!(target.header("accept-encoding").as_deref(), Some("gzip"));
+        assert_eq!(target.header("accept-encoding").as_deref(), Some("identity"));
     }
     scrape(&proxy, &[]).await.good();
     assert_eq!(target.header("accept").as_deref(), Some("text/plain;version=0.0.4;q=1.000"));
@@ -131,4 +131,23 @@ async fn an_encoding_that_was_not_requested_is_refused() {
     let proxy = Proxy::start(endpoint(target.target(), no_rules())).await;
     scrape(&proxy, &[]).await.bad();
     assert_eq!(proxy.failures(), ["format"]);
+}
+
+#[tokio::test]
+async fn only_a_local_target_is_asked_for_no_compression_by_default() {
+    let target = Fake::with_text("a 1\n").await;
+    let tunnel = || Dialer::new(|host, port| tokio::net::TcpStream::connect((host, port)));
+    let plain = || Endpoint::new([target.target()], no_rules());
+    for (endpoint, dialer, expected) in [
+        (plain(), Dialer::default(), "identity"),
+        (plain().with_compression(true), Dialer::default(), "gzip"),
+        (plain(), tunnel(), "gzip"),
+        (plain().with_compression(false), tunnel(), "identity"),
+    ] {
+        let proxy =
+            Proxy::start(ProxyConfig::default().with_endpoint("c", endpoint).with_dialer(dialer))
+                .await;
+        assert_eq!(scrape(&proxy, &[]).await.good(), "a 1\n");
+        assert_eq!(target.header("accept-encoding").as_deref(), Some(expected));
+    }
 }

@@ -71,3 +71,12 @@ async fn the_proxy_can_filter_its_own_series() {
         "{answer:?}"
     );
 }
+
+#[tokio::test]
+async fn collisions_are_counted() {
+    let target = Fake::with_text("a{pod=\"1\"} 1\na{pod=\"2\"} 2\n").await;
+    let proxy =
+        Proxy::start(endpoint(target.target(), rules("[{action: labeldrop, regex: pod}]"))).await;
+    assert_eq!(scrape(&proxy, &[]).await.good(), "a 1\na 2\n");
+    assert_eq!(proxy.metric("hcp_metrics_proxy_collisions_total{component=\"c\"}"), 1);
+}

@@ -32,7 +32,7 @@ fn long() -> Vec<u8> {
 }
 
 #[tokio::test]
-async fn protobuf_stays_protobuf_unless_the_rules_need_text() {
+async fn protobuf_stays_protobuf_whatever_the_rules_drop() {
     let target =
         target([long(), family("go", COUNTER, &[counter("")]), native(&[""])].concat()).await;
     let proxy = Proxy::start(endpoint(target.target(), dropping("go"))).await;
@@ -40,14 +40,17 @@ async fn protobuf_stays_protobuf_unless_the_rules_need_text() {
     assert_eq!(answer.header("content-type"), PROTOBUF);
     assert!(answer.whole && answer.body == [long(), native(&[""])].concat());
 
-    proxy.service.set_rules("c", dropping("h_sum")).unwrap();
-    assert_eq!(scrape(&proxy, ACCEPT).await.good(), "h_count 3\n");
-    assert_eq!((proxy.metric(FALLBACKS), proxy.failures().len()), (1, 0));
+    proxy.service.set_rules("c", dropping("c.*|go|h_sum|h_bucket")).unwrap();
+    let only_native = family("h", HISTOGRAM, &[histogram("", &[], Some(1))]);
+    assert_eq!(
+        scrape(&proxy, ACCEPT).await.body,
+        [only_native, untyped("h_count", "", 3.0)].concat()
+    );
 
     let text = Endpoint::new([target.target()], dropping("h_sum")).with_protobuf(false);
     proxy.service.set_config(ProxyConfig::default().with_endpoint("c", text)).unwrap();
     assert_eq!(scrape(&proxy, ACCEPT).await.good(), "h_count 3\n");
-    assert_eq!((proxy.metric(FALLBACKS), target.requests().len()), (1, 4));
+    assert_eq!((proxy.failures().len(), target.requests().len()), (0, 3));
 }
 
 #[tokio::test]
@@ -79,8 +82,10 @@ async fn targets_are_merged_in_a_format_that_suits_all() {
     proxy.service.set_rules("c", rules("[{action: labeldrop, regex: pod}]")).unwrap();
     assert_eq!(scrape(&proxy, ACCEPT).await.body, native(&[""]));
 
-    proxy.service.set_rules("c", dropping("h_sum")).unwrap();
-    assert_eq!(scrape(&proxy, ACCEPT).await.good(), "h_count{pod=\"1\"} 3\nh_count{pod=\"2\"} 3\n");
+    proxy.service.set_rules("c", dropping("h|h_sum|h_bucket")).unwrap();
+    let counts =
+        ["pod=1", "pod=2"].map(|pod| message(4, &[labels(pod), message(5, &[double(1, 3.0)])]));
+    assert_eq!(scrape(&proxy, ACCEPT).await.body, family("h_count", 3, &counts));
 
     proxy.service.set_rules("c", no_rules()).unwrap();
     proxy.service.set_targets("c", vec![pod(&good, "1"), pod(&text, "2")]).unwrap();
@@ -88,7 +93,7 @@ async fn targets_are_merged_in_a_format_that_suits_all() {
         scrape(&proxy, ACCEPT).await.good(),
         "h_sum{pod=\"1\"} 1\nh_count{pod=\"1\"} 3\na{pod=\"2\"} 1\n"
     );
-    assert_eq!(proxy.metric(FALLBACKS), 3);
+    assert_eq!(proxy.metric(FALLBACKS), 1);
 
     proxy.service.set_targets("c", vec![pod(&good, "1"), pod(&broken, "2")]).unwrap();
     let end = [counter("component=c pod=2"), native(&["pod=1"])].concat();

@@ -25,11 +25,18 @@ async fn released_routes_and_metrics_are_kept() {
     let targets = [good.target(), broken.target().with_label("pod", "broken")];
     let config = ProxyConfig::default()
         .with_endpoint("merged", Endpoint::new(targets, no_rules()))
-        .with_endpoint("c", Endpoint::new([native.target()], dropping("h_sum")));
+        .with_endpoint(
+            "c",
+            Endpoint::new(
+                [native.target(), good.target().with_label("pod", "text")],
+                dropping("h_sum"),
+            ),
+        );
     let proxy = Proxy::start(config).await;
 
     // Each of these events gives a family its first series.
-    assert_eq!(scrape(&proxy, &[("accept", PROTOBUF)]).await.good(), "h_count 3\n");
+    let mixed = scrape(&proxy, &[("accept", PROTOBUF)]).await;
+    assert!(mixed.good().ends_with("h_count 3\na{pod=\"text\"} 1\n"), "{}", mixed.text());
     for route in ["/healthz", "/metrics/merged"] {
         Scraper::send(proxy.address, ask(route, &[])).await.finish().await.good();
     }

@@ -26,6 +26,19 @@ const CHANGES: &str = r"
 - {action: drop, source_labels: [le], regex: '0\.4'}
 ";
 
+const NO_BUCKETS: &str = r"
+- {action: drop, source_labels: [path], regex: dropped}
+- {action: drop, source_labels: [__name__], regex: '.*_bucket'}
+";
+
+/// The kept series of a histogram or summary differ in more than their suffix and bound.
+const APART: &str = r"
+- {action: drop, source_labels: [path], regex: dropped}
+- {action: drop, source_labels: [__name__], regex: '.*_sum'}
+- {source_labels: [le, quantile], regex: '(0.*|;0.*)', target_label: low}
+- {source_labels: [__name__], regex: '(go_.*|both.*)', target_label: __name__, replacement: '${1}_old'}
+";
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "long: cargo xtask test --all"]
 async fn real_prometheus_3_stores_the_same_native_histograms() {
@@ -51,6 +64,10 @@ async fn real_prometheus_3_stores_the_same_native_histograms() {
         ("filters-classic", FILTERS, true),
         ("changes", CHANGES, false),
         ("changes-classic", CHANGES, true),
+        ("apart-no-buckets", NO_BUCKETS, false),
+        ("apart-no-buckets-classic", NO_BUCKETS, true),
+        ("apart", APART, false),
+        ("apart-classic", APART, true),
     ]
     .map(|(name, rules, classic)| Page {
         name,
@@ -64,6 +81,9 @@ async fn real_prometheus_3_stores_the_same_native_histograms() {
         let native = series.values().filter(|samples| samples[0].1.starts_with('{')).count();
         println!("{name}: {} series, {native} of them native histograms", series.len());
         assert!(native > 9, "{name}: {native}");
-        same_exemplars(&bench, name, now).await;
+        // There, no native histogram keeps its classic buckets; see above.
+        if !(name.starts_with("apart") && name.ends_with("classic")) {
+            same_exemplars(&bench, name, now).await;
+        }
     }
 }

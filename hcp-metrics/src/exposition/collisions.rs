@@ -1,0 +1,73 @@
+//! Finds the series that rules have made equal. Prometheus stores only the first of such series.
+
+mod text;
+
+use std::hash::BuildHasher as _;
+
+use hashbrown::hash_table::Entry;
+use hashbrown::{DefaultHashBuilder, HashTable};
+
+pub(super) use self::text::TextCollisions;
+use super::{Counts, FilterOptions};
+use crate::label::METRIC_NAME;
+use crate::relabel::Rules;
+
+/// The number of series that are remembered. Their table takes 9 MiB.
+const MOST_SERIES: usize = 900_000;
+
+/// The hashes of the kept series.
+#[derive(Debug)]
+pub(super) struct Collisions {
+    hasher: DefaultHashBuilder,
+    seen: HashTable<u64>,
+    /// `true` if no rule changes a metric name, so that series collide only within their family.
+    keeps_names: bool,
+}
+
+impl Collisions {
+    /// Returns `None` if the check is off, or if the rules change no label.
+    pub(super) fn new(rules: &Rules, options: &FilterOptions) -> Option<Self> {
+        (options.check_collisions && !rules.is_filter()).then(|| Self {
+            hasher: DefaultHashBuilder::default(),
+            seen: HashTable::new(),
+            keeps_names: rules
+                .steps()
+                .iter()
+                .all(|step| step.action.is_filter() || step.ignores(METRIC_NAME)),
+        })
+    }
+
+    /// Returns the hash of a label. An empty value counts as a missing label.
+    #[inline]
+    fn hash_label(&self, name: &[u8], value: &[u8]) -> u64 {
+        if value.is_empty() { 0 } else { self.hasher.hash_one((name, value)) }
+    }
+
+    /// Returns the hash of a series. It is a sum, because the order of labels has no meaning.
+    pub(super) fn hash<T: AsRef<[u8]>>(&self, labels: impl Iterator<Item = (T, T)>) -> u64 {
+        labels
+            .map(|(name, value)| self.hash_label(name.as_ref(), value.as_ref()))
+            .fold(0, u64::wrapping_add)
+    }
+
+    /// Records a metric with this number of samples, and counts the samples if its hash is known.
+    #[inline]
+    pub(super) fn add(&mut self, hash: u64, name: &[u8], samples: u64, counts: &mut Counts) {
+        let is_full = self.seen.len() >= MOST_SERIES;
+        match self.seen.entry(hash, |known| *known == hash, |known| *known) {
+            Entry::Occupied(_) => {
+                counts.collisions += samples;
+                counts.name_collision(&String::from_utf8_lossy(&name[..name.len().min(200)]));
+            }
+            Entry::Vacant(_) if is_full => counts.collisions_unchecked += samples,
+            Entry::Vacant(place) => drop(place.insert(hash)),
+        }
+    }
+
+    pub(super) fn end_family(&mut self) {
+        // Clearing takes time in proportion to the capacity, so small families share one clearing.
+        if self.keeps_names && self.seen.len() > self.seen.capacity() / 16 {
+            self.seen.clear();
+        }
+    }
+}
