@@ -39,6 +39,9 @@ pub struct MetricsProxyConfig {
     /// Scrapes through the API server, for a process that reaches no pod. Default: `false`.
     #[serde(default)]
     pub port_forward: bool,
+    /// Asks the targets for gzip. `false` saves processor time, and multiplies the network traffic. Default: `true`.
+    #[serde(default = "compression")]
+    pub compression: bool,
 }
 
 impl MetricsProxyConfig {
@@ -51,6 +54,10 @@ impl MetricsProxyConfig {
         };
         Err(ConfigError::Setting { key: "metrics_proxy.certificate_file", problem })
     }
+}
+
+const fn compression() -> bool {
+    true
 }
 
 fn operator_namespace() -> String {

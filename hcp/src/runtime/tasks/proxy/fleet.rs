@@ -260,6 +260,7 @@ impl Follower {
         for found in targets {
             // Text is streamed. Protobuf would let a target decide how much memory we need.
             let endpoint = rules.endpoint(found)?.with_compat(compat).with_protobuf(false);
+            let endpoint = endpoint.with_compression(config.compression);
             let component = found.component.config_key().unwrap_or_else(|| found.component.name());
             let mut target = TenantTarget::new(&found.name, component, endpoint);
             target.dialer = dialer(&pods, &found.pod, access);
