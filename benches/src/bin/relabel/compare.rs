@@ -61,6 +61,7 @@ pub(crate) fn rows(peers: &Peers, report: &mut Report, chart: &mut Chart) -> Res
     full_path(&mut sink, &etcd, Tally { kept: 1_028, dropped: 388 }, [Some(16.0), None])?;
     changing(&mut sink)?;
     protobuf(&mut sink, &apiserver)?;
+    protobuf(&mut sink, &ours::without_buckets(&apiserver))?;
     whole_scrape(&mut sink, &apiserver)?;
     for (workload, goal) in [
         (ours::rewriting(&apiserver), 6.0),

@@ -2,6 +2,7 @@
 //! one run on one core. Also measures what the proxy saves a real Prometheus.
 #![expect(clippy::print_stdout, reason = "a benchmark prints its table")]
 
+mod collisions;
 mod compare;
 mod core;
 mod curves;
@@ -44,6 +45,7 @@ fn main() -> Result<(), Failure> {
     );
     report.rows.extend(system::rows(&prometheus)?);
     compare::rows(&peers, &mut report, &mut chart)?;
+    report.rows.push(collisions::row()?);
     report.rows.push(layer::row()?);
     report.rows.extend(proxy::many_targets(&peers)?);
     report.rows.extend(memory::rows()?);

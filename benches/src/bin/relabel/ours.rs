@@ -121,6 +121,15 @@ pub(crate) fn rewriting(workload: &Workload) -> Workload {
     workload
 }
 
+/// Returns the same exposition with a rule that drops all buckets.
+pub(crate) fn without_buckets(workload: &Workload) -> Workload {
+    let mut workload = workload.clone();
+    workload.name = "kube-apiserver without buckets";
+    workload.rules =
+        String::from("- {action: drop, source_labels: [__name__], regex: .*_bucket}\n");
+    workload
+}
+
 /// Returns the label sets of an exposition. They borrow from its text, as those of `VictoriaMetrics` do.
 pub(crate) fn label_sets(workload: &Workload) -> Result<Vec<Pairs<'_>>, Failure> {
     let text = std::str::from_utf8(&workload.payload)?;

@@ -52,7 +52,10 @@ impl Proxy {
         let (address, rules) = (listener.local_addr()?, workload.compile()?);
         let target = Target::new(&target)?.with_tls(TargetTls::from_ca_file(&certificate)?);
         let config = (0..targets).fold(ProxyConfig::default(), |config, number| {
-            config.with_endpoint(number.to_string(), Endpoint::new([target.clone()], rules.clone()))
+            config.with_endpoint(
+                number.to_string(),
+                Endpoint::new([target.clone()], rules.clone()).with_compression(true),
+            )
         });
         let service = ProxyService::new(config, ProxyMetrics::default())?;
         let tls = ServerTls::from_files(certificate, key)?;

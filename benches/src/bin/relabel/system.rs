@@ -3,7 +3,7 @@
 //!
 //! Both servers run at the same time, so that other work on the machine affects them equally. The
 //! clocks are read whenever a request reaches the target. The time between two requests is then one
-//! whole scrape, with storing its samples. All responses have gzip, and none has TLS.
+//! whole scrape, with storing its samples. No response has TLS. The proxy asks its local target for no gzip.
 
 mod prometheus;
 mod target;
@@ -36,23 +36,40 @@ struct Set {
     rules: &'static str,
     /// The number of series that the rules keep.
     kept: u64,
+    /// `true` if the Prometheus with its own rules asks for gzip, which is its default.
+    gzip: bool,
     goal: Option<f64>,
 }
 
-const SETS: [Set; 3] = [
+const SETS: [Set; 4] = [
     Set {
         name: "three families",
         rules: include_str!("../../../rules/three-families.yaml"),
         kept: 1_267,
-        goal: Some(9.0),
+        gzip: true,
+        goal: Some(10.0),
+    },
+    Set {
+        name: "three families, against no compression",
+        rules: include_str!("../../../rules/three-families.yaml"),
+        kept: 1_267,
+        gzip: false,
+        goal: None,
     },
     Set {
         name: "derived from kube-prometheus",
         rules: include_str!("../../../rules/kube-prometheus-set.yaml"),
         kept: 21_276,
+        gzip: true,
         goal: None,
     },
-    Set { name: "the documentation's example", rules: SEED_RULES, kept: 77_072, goal: Some(0.97) },
+    Set {
+        name: "the documentation's example",
+        rules: SEED_RULES,
+        kept: 77_072,
+        gzip: true,
+        goal: Some(1.0),
+    },
 ];
 
 /// The proxy, on a thread of its own.
@@ -108,8 +125,8 @@ fn measure(program: &Path, set: &Set) -> Result<[Vec<Cost>; 2], Failure> {
     let direct = runtime.block_on(Target::bind())?;
     let behind = runtime.block_on(Target::bind())?;
     let proxy = Proxy::start(behind.address()?, set.rules)?;
-    let with_rules = Prometheus::start(program, direct.address()?, set.rules)?;
-    let without_rules = Prometheus::start(program, proxy.address, "[]")?;
+    let with_rules = Prometheus::start(program, direct.address()?, set.rules, set.gzip)?;
+    let without_rules = Prometheus::start(program, proxy.address, "[]", true)?;
     let both = async {
         tokio::try_join!(
             rounds(direct, with_rules, None, set.kept),

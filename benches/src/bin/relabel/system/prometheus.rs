@@ -26,12 +26,18 @@ pub(super) struct Prometheus {
 
 impl Prometheus {
     /// Starts the server. `rules` are its `metric_relabel_configs`, in YAML.
-    pub(super) fn start(program: &Path, target: SocketAddr, rules: &str) -> Result<Self, Failure> {
+    pub(super) fn start(
+        program: &Path,
+        target: SocketAddr,
+        rules: &str,
+        gzip: bool,
+    ) -> Result<Self, Failure> {
         let folder = TempDir::new()?;
         let config = [
             "scrape_configs:",
             "- job_name: apiserver",
             "  scrape_interval: 1s",
+            &format!("  enable_compression: {gzip}"),
             &format!("  metrics_path: /metrics/{COMPONENT}"),
             &format!("  static_configs: [{{targets: ['{target}']}}]"),
             "  metric_relabel_configs:",

@@ -4,6 +4,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use hcp_benches::Workload;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
@@ -17,11 +18,19 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 pub(super) struct Target {
     listener: TcpListener,
     connection: Option<BufReader<TcpStream>>,
+    plain: Vec<u8>,
+    /// `true` if the last request allows gzip.
+    wants_gzip: bool,
 }
 
 impl Target {
     pub(super) async fn bind() -> io::Result<Self> {
-        Ok(Self { listener: TcpListener::bind("127.0.0.1:0").await?, connection: None })
+        Ok(Self {
+            listener: TcpListener::bind("127.0.0.1:0").await?,
+            connection: None,
+            plain: Workload::kube_apiserver()?.payload,
+            wants_gzip: false,
+        })
     }
 
     pub(super) fn address(&self) -> io::Result<SocketAddr> {
@@ -35,6 +44,7 @@ impl Target {
     }
 
     async fn read_request(&mut self) -> io::Result<()> {
+        self.wants_gzip = false;
         loop {
             let Some(connection) = &mut self.connection else {
                 self.connection = Some(BufReader::new(self.listener.accept().await?.0));
@@ -45,20 +55,22 @@ impl Target {
                 // Prometheus keeps its connection, but the proxy opens one for each scrape.
                 Ok(0) | Err(_) => self.connection = None,
                 Ok(_) if line == "\r\n" => return Ok(()),
-                Ok(_) => {}
+                Ok(_) => self.wants_gzip |= line.eq_ignore_ascii_case("accept-encoding: gzip\r\n"),
             }
         }
     }
 
     /// Sends the payload. If that fails, Prometheus records a scrape without samples.
     pub(super) async fn answer(&mut self) {
+        let (encoding, body) =
+            if self.wants_gzip { ("gzip", PAYLOAD) } else { ("identity", &*self.plain) };
         let head = format!(
             "HTTP/1.1 200 OK\r\ncontent-type: text/plain; version=0.0.4\r\n\
-             content-encoding: gzip\r\ncontent-length: {}\r\n\r\n",
-            PAYLOAD.len()
+             content-encoding: {encoding}\r\ncontent-length: {}\r\n\r\n",
+            body.len()
         );
         if let Some(connection) = &mut self.connection
-            && connection.write_all(&[head.as_bytes(), PAYLOAD].concat()).await.is_err()
+            && connection.write_all(&[head.as_bytes(), body].concat()).await.is_err()
         {
             self.connection = None;
         }
