@@ -12,19 +12,12 @@ use tokio::net::TcpStream;
 
 type Opening = Pin<Box<dyn Future<Output = io::Result<Box<dyn Stream>>> + Send>>;
 
-/// A function that opens connections to targets. The default uses TCP.
+/// A function that opens connections to targets. The default uses TCP and the resolver of the system.
 ///
 /// Use another function for a tunnel into another network, a Unix socket, or a stream in memory. The proxy adds TLS and HTTP. The timeout of the target
 /// includes the time for opening the connection.
-#[derive(Clone)]
-pub struct Dialer(Arc<dyn Fn(String, u16) -> Opening + Send + Sync>, Route);
-
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Route {
-    Tcp,
-    /// A loopback address may be that of another host.
-    Custom,
-}
+#[derive(Clone, Default)]
+pub struct Dialer(Option<Arc<dyn Fn(String, u16) -> Opening + Send + Sync>>);
 
 /// A connection in both directions.
 pub(super) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
@@ -42,36 +35,26 @@ impl Dialer {
         F: Future<Output = io::Result<S>> + Send + 'static,
         S: AsyncRead + AsyncWrite + Send + Unpin + 'static,
     {
-        Self(
-            Arc::new(move |host, port| {
-                let opening = open(host, port);
-                Box::pin(async move { opening.await.map(|stream| Box::new(stream) as _) })
-            }),
-            Route::Custom,
-        )
+        Self(Some(Arc::new(move |host, port| {
+            let opening = open(host, port);
+            Box::pin(async move { opening.await.map(|stream| Box::new(stream) as _) })
+        })))
     }
 
-    /// Returns `true` if a connection to this host stays on our machine.
+    /// Returns `true` if a connection to this host stays on our machine. A custom function may lead anywhere.
     pub(super) fn is_local(&self, host: &str) -> bool {
-        self.1 == Route::Tcp
+        self.0.is_none()
             && (host == "localhost"
                 || host.parse().is_ok_and(|address: IpAddr| address.is_loopback()))
     }
 
     pub(super) async fn dial(&self, host: &str, port: u16) -> io::Result<Box<dyn Stream>> {
-        (self.0)(host.to_owned(), port).await
-    }
-}
-
-impl Default for Dialer {
-    /// Uses TCP and the resolver of the system.
-    fn default() -> Self {
-        let tcp = Self::new(|host: String, port| async move {
-            let stream = TcpStream::connect((host, port)).await?;
-            stream.set_nodelay(true)?;
-            Ok(stream)
-        });
-        Self(tcp.0, Route::Tcp)
+        if let Some(open) = &self.0 {
+            return open(host.to_owned(), port).await;
+        }
+        let stream = TcpStream::connect((host, port)).await?;
+        stream.set_nodelay(true)?;
+        Ok(Box::new(stream))
     }
 }
 
