@@ -12,11 +12,11 @@ use tokio::net::TcpStream;
 
 type Opening = Pin<Box<dyn Future<Output = io::Result<Box<dyn Stream>>> + Send>>;
 
-/// A function that opens connections to targets. The default uses TCP and the resolver of the system.
+/// A function that opens connections to targets. The default uses TCP.
 ///
 /// Use another function for a tunnel into another network, a Unix socket, or a stream in memory. The proxy adds TLS and HTTP. The timeout of the target
 /// includes the time for opening the connection.
-#[derive(Clone, Default)]
+#[derive(Clone)]
 pub struct Dialer(Option<Arc<dyn Fn(String, u16) -> Opening + Send + Sync>>);
 
 /// A connection in both directions.
@@ -55,6 +55,13 @@ impl Dialer {
         let stream = TcpStream::connect((host, port)).await?;
         stream.set_nodelay(true)?;
         Ok(Box::new(stream))
+    }
+}
+
+impl Default for Dialer {
+    /// Uses TCP and the resolver of the system.
+    fn default() -> Self {
+        Self(None)
     }
 }
 
