@@ -75,6 +75,7 @@ impl BackupStore {
             .with_account(&config.account)
             .with_container_name(&config.container)
             .with_retry(quick_retries())
+            .with_crypto_provider(http.crypto.clone())
             .with_http_connector(http)
             .build();
         Ok(Self::new(Arc::new(built.map_err(|error| BackupError::Config(error.to_string()))?)))

@@ -68,7 +68,8 @@ impl BackupStore {
         }
         let http = Http::new(config.tls.as_deref(), None, &Environment::of_process())?;
         builder = builder.with_bucket_name(&config.bucket).with_retry(quick_retries());
-        let built = builder.with_http_connector(http).build();
+        let built =
+            builder.with_crypto_provider(http.crypto.clone()).with_http_connector(http).build();
         Ok(Self::new(Arc::new(built.map_err(|error| refused(explain(&error.to_string())))?)))
     }
 }

@@ -23,6 +23,7 @@ use tokio::sync::watch;
 use tracing::warn;
 
 use super::BackupError;
+use super::crypto::HostCrypto;
 use super::environment::Environment;
 use super::progress::{Receiving, Sending, silence, silent};
 use super::proxy::Route;
@@ -42,6 +43,7 @@ pub(super) struct Http {
     client: Arc<Mutex<Client<HttpsConnector<Route>, Sending>>>,
     connector: HttpsConnector<Route>,
     route: Route,
+    pub(super) crypto: Arc<HostCrypto>,
 }
 
 impl Http {
@@ -57,13 +59,14 @@ impl Http {
         // The connector sets the protocols, and panics if they are already set.
         tls.alpn_protocols.clear();
         let route = Route::of(environment)?;
+        let crypto = Arc::new(HostCrypto(Arc::clone(tls.crypto_provider())));
         // Machines and pods get their credentials from an address without TLS.
         let connector = HttpsConnectorBuilder::new()
             .with_tls_config(tls)
             .https_or_http()
             .enable_http1()
             .wrap_connector(route.clone());
-        Ok(Self { client: Arc::new(Mutex::new(pool(&connector))), connector, route })
+        Ok(Self { client: Arc::new(Mutex::new(pool(&connector))), connector, route, crypto })
     }
 
     /// Sends a request, and repeats it with more patience if the connection is silent.

@@ -73,6 +73,7 @@ mod azure;
 mod codec;
 mod config;
 mod continuous;
+mod crypto;
 mod drill;
 mod drills;
 mod endurance;

@@ -100,10 +100,12 @@ impl S3Config {
             // A bucket with object lock demands them.
             _ => builder.with_checksum_algorithm(Checksum::SHA256),
         };
+        let http = Http::new(self.tls.as_deref(), bundle, environment)?;
         builder
             .with_virtual_hosted_style_request(!in_path)
             .with_retry(quick_retries())
-            .with_http_connector(Http::new(self.tls.as_deref(), bundle, environment)?)
+            .with_crypto_provider(http.crypto.clone())
+            .with_http_connector(http)
             .build()
             .map_err(|error| BackupError::Config(error.to_string()))
     }

@@ -5,9 +5,8 @@ use std::io;
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
-#[cfg(not(feature = "backup"))]
-use sha2::Digest;
 
+pub(crate) use super::hasher::Hasher;
 use super::source::{ReadAt, WINDOW};
 
 /// The length of the digest in bytes.
@@ -83,45 +82,10 @@ impl TryFrom<String> for Sha256Digest {
     }
 }
 
-/// Computes a SHA-256 digest. Stores link `ring` anyway, which is faster on processors without instructions for SHA.
-#[derive(Clone)]
-pub(crate) struct Hasher {
-    #[cfg(feature = "backup")]
-    state: ring::digest::Context,
-    #[cfg(not(feature = "backup"))]
-    state: sha2::Sha256,
-}
-
 impl Hasher {
-    pub(crate) fn update(&mut self, bytes: &[u8]) {
-        self.state.update(bytes);
-    }
-
     /// Returns the digest of the bytes so far.
     pub(crate) fn digest(&self) -> Sha256Digest {
-        #[cfg(feature = "backup")]
-        let digest = self.state.clone().finish();
-        #[cfg(not(feature = "backup"))]
-        let digest = self.state.clone().finalize();
-        let mut bytes = [0; 32];
-        bytes.copy_from_slice(digest.as_ref());
-        Sha256Digest(bytes)
-    }
-}
-
-impl Default for Hasher {
-    fn default() -> Self {
-        #[cfg(feature = "backup")]
-        let state = ring::digest::Context::new(&ring::digest::SHA256);
-        #[cfg(not(feature = "backup"))]
-        let state = sha2::Sha256::new();
-        Self { state }
-    }
-}
-
-impl fmt::Debug for Hasher {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Hasher")
+        Sha256Digest(self.bytes())
     }
 }
 

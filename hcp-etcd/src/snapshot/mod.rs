@@ -30,6 +30,7 @@ mod etcdutl;
 pub(crate) mod fold;
 #[cfg(test)]
 mod forge;
+mod hasher;
 #[cfg(feature = "backup")]
 pub(crate) mod import;
 mod incoming;

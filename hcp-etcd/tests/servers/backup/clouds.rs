@@ -2,14 +2,15 @@
 
 use std::process::Stdio;
 
+use base64::prelude::{BASE64_STANDARD, Engine as _};
 use hcp_etcd::backup::{AzureConfig, BackupStore, Backups, GcsConfig};
 use hcp_testkit::KubeFault::Before;
 use hcp_testkit::{Harm, S3Server, find_asset};
+use hmac::{Hmac, KeyInit as _, Mac as _};
 use http_body_util::Empty;
 use hyper::body::Bytes;
 use hyper_util::client::legacy;
 use hyper_util::rt::TokioExecutor;
-use object_store::azure::{AzureAccessKey, AzureAuthorizer, AzureCredential};
 use tokio::io::{AsyncBufReadExt, BufReader};
 
 use super::{PROD, Turns, all_readable, keep_least, single};
@@ -86,10 +87,19 @@ async fn backups_are_taken_read_and_pruned_in_azurite() {
 }
 
 async fn create_container(url: &str) {
-    let mut request =
-        hyper::Request::put(format!("{url}?restype=container")).body(Vec::new().into()).unwrap();
-    let key = AzureCredential::AccessKey(AzureAccessKey::try_new(KEY).unwrap());
-    AzureAuthorizer::new(&key, "account").try_authorize(&mut request).unwrap();
+    let date = jiff::Timestamp::now().strftime("%a, %d %b %Y %H:%M:%S GMT").to_string();
+    let text = format!(
+        "PUT{}x-ms-date:{date}\n/account/account/backups\nrestype:container",
+        "\n".repeat(12)
+    );
+    let signature = Hmac::<sha2::Sha256>::new_from_slice(b"test-key").unwrap().chain_update(text);
+    let signature = BASE64_STANDARD.encode(signature.finalize().into_bytes());
+    let request = hyper::Request::put(format!("{url}?restype=container"))
+        .header("x-ms-date", date)
+        .header("authorization", format!("SharedKey account:{signature}"));
     let client = legacy::Client::builder(TokioExecutor::new()).build_http();
-    assert_eq!(client.request(request.map(|_| Empty::<Bytes>::new())).await.unwrap().status(), 201);
+    assert_eq!(
+        client.request(request.body(Empty::<Bytes>::new()).unwrap()).await.unwrap().status(),
+        201
+    );
 }
