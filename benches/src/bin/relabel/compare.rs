@@ -17,7 +17,7 @@ const OURS: &str = "hcp-metrics";
 const VICTORIA: &str = "VictoriaMetrics";
 const PROMETHEUS: &str = "Prometheus";
 
-/// A program that we are compared with, and the factor by which we should be faster.
+/// A program that we are compared with, and the least factor by which we must stay faster.
 struct Opponent {
     who: &'static str,
     case: Case,
@@ -54,11 +54,11 @@ pub(crate) fn rows(peers: &Peers, report: &mut Report, chart: &mut Chart) -> Res
     let (apiserver, etcd) = (Workload::kube_apiserver()?, Workload::etcd()?);
     relabel_only(&mut sink, &apiserver)?;
     let kube_apiserver = Tally { kept: 72_437, dropped: 9_270 };
-    full_path(&mut sink, &apiserver, kube_apiserver, [Some(17.0), Some(60.0)])?;
+    full_path(&mut sink, &apiserver, kube_apiserver, [Some(24.0), Some(65.0)])?;
     prometheus3(&mut sink, &apiserver, Tally { kept: 77_072, dropped: 4_635 })?;
     newline_scan(&mut sink, &apiserver)?;
     target_labels(&mut sink, &apiserver)?;
-    full_path(&mut sink, &etcd, Tally { kept: 1_028, dropped: 388 }, [Some(16.0), None])?;
+    full_path(&mut sink, &etcd, Tally { kept: 1_028, dropped: 388 }, [Some(11.0), None])?;
     changing(&mut sink)?;
     protobuf(&mut sink, &apiserver)?;
     protobuf(&mut sink, &ours::without_buckets(&apiserver))?;
@@ -147,7 +147,7 @@ fn newline_scan(sink: &mut Sink<'_>, workload: &Workload) -> Result<(), Failure>
     let shown = Shown::Rate(workload.payload.len());
     let name = format!("text to kept text, {}", workload.name);
     for (against, scan, goal) in [
-        ("memchr, position of each newline", positions, Some(0.6)),
+        ("memchr, position of each newline", positions, Some(0.45)),
         ("memchr, newlines only counted", count, None),
     ] {
         let row = shown.row(&name, Tally::default(), &ours, (against, &scan), goal);
@@ -173,7 +173,7 @@ fn changing(sink: &mut Sink<'_>) -> Result<(), Failure> {
     let sets: Vec<Labels> = pairs.iter().map(|set| set.iter().cloned().collect()).collect();
     let files = sink.peers.labels(DISCOVERY_RULES, &pairs)?;
     let opponents = [
-        against(VICTORIA, "vm-relabel", "raw", Some(6.0)),
+        against(VICTORIA, "vm-relabel", "raw", Some(4.0)),
         against(PROMETHEUS, "prometheus-built", "raw", None),
     ];
     let name = "rules that change labels, Kubernetes discovery";

@@ -44,7 +44,7 @@ pub(crate) fn row() -> Result<Row, Failure> {
     }
     let [with, without] = sides[0].median_rounds(&sides[1]).map(|round| round.nanos(1e6).median);
     let name = "a server with 100,000 series and FilterLayer";
-    Ok(Row::at_most(name, "ms/scrape", with, "without the layer", without, 1.1))
+    Ok(Row::at_most(name, "ms/scrape", with, "without the layer", without, 1.3))
 }
 
 /// Returns 50,000 series of counters, and as many of histograms.

@@ -95,6 +95,15 @@ pub(crate) fn rows(program: &Path) -> Result<Vec<Row>, Failure> {
         return Ok(Vec::new());
     }
     let mut rows = Vec::new();
+    let runtime = Builder::new_current_thread().enable_all().build()?;
+    let mut target_cost = |gzip: bool, name: &str| -> Result<f64, Failure> {
+        let (time, bytes) = runtime.block_on(Target::own_cost(gzip))?;
+        rows.push(Row::plain(name, "ms/scrape", time.as_secs_f64() * 1e3));
+        rows.push(Row::plain("  on the wire", "kB", f64::from(u32::try_from(bytes)?) / 1e3));
+        Ok(time.as_secs_f64() * 1e3)
+    };
+    let plain = target_cost(false, "the target sends plain text")?;
+    let packed = target_cost(true, "the target compresses and sends")?;
     for set in &SETS {
         let name = format!("whole system, {}, keeps {}", set.name, set.kept);
         let [own_rules, proxied] = measure(program, set).map_err(|why| format!("{name}: {why}"))?;
@@ -114,6 +123,8 @@ pub(crate) fn rows(program: &Path) -> Result<Vec<Row>, Failure> {
         ));
         let proxy = proxied[ours.median_round(&theirs)].proxy;
         rows.push(Row::plain("  of this, the proxy", "ms/scrape", proxy.as_secs_f64() * 1e3));
+        let ratio = (other + if set.gzip { packed } else { plain }) / (own + plain);
+        rows.push(Row::plain("  the ratio with the target's own time", "×", ratio));
     }
     Ok(rows)
 }

@@ -1,15 +1,18 @@
 //! A target with the recorded kube-apiserver. Clocks can be read between request and response.
 
-use std::io;
+use std::io::{self, Read as _};
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use flate2::Compression;
+use flate2::bufread::GzEncoder;
 use hcp_benches::Workload;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
 
 use crate::Failure;
+use crate::core::worked;
 
 const PAYLOAD: &[u8] = include_bytes!("../../../../data/kube-apiserver.prom.gz");
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
@@ -31,6 +34,32 @@ impl Target {
             plain: Workload::kube_apiserver()?.payload,
             wants_gzip: false,
         })
+    }
+
+    /// Returns the processor time that a real target needs to compress and send a scrape, and the bytes on the wire.
+    ///
+    /// The time includes a reader that discards the bytes. It leaves out the rendering of the metrics.
+    pub(super) async fn own_cost(gzip: bool) -> io::Result<(Duration, usize)> {
+        let Self { listener, plain, .. } = Self::bind().await?;
+        let mut rounds = Vec::new();
+        for _ in 0..9 {
+            let mut sender = TcpStream::connect(listener.local_addr()?).await?;
+            let mut receiver = BufReader::with_capacity(1 << 18, listener.accept().await?.0);
+            let begun = worked();
+            let mut packed = Vec::new();
+            if gzip {
+                GzEncoder::new(&*plain, Compression::default()).read_to_end(&mut packed)?;
+            }
+            let body = if gzip { &packed } else { &plain };
+            let mut nowhere = tokio::io::sink();
+            tokio::try_join!(
+                async move { sender.write_all(body).await },
+                tokio::io::copy_buf(&mut receiver, &mut nowhere)
+            )?;
+            rounds.push((worked().saturating_sub(begun), body.len()));
+        }
+        rounds.sort();
+        Ok(rounds[rounds.len() / 2])
     }
 
     pub(super) fn address(&self) -> io::Result<SocketAddr> {
