@@ -38,13 +38,26 @@ impl Prometheus {
     /// # Errors
     /// [`TestkitError`] with the end of the log if the server does not start.
     pub async fn start(program: &PrometheusProgram, config: &str) -> Result<Self, TestkitError> {
+        Self::start_with_features(program, config, &[]).await
+    }
+
+    /// Starts the server with more values of `--enable-feature`.
+    ///
+    /// # Errors
+    /// The same as for [`start`](Self::start).
+    pub async fn start_with_features(
+        program: &PrometheusProgram,
+        config: &str,
+        features: &[&str],
+    ) -> Result<Self, TestkitError> {
         let dir = tempfile::Builder::new().prefix("hcp-prometheus-").tempdir();
         let dir = dir.map_err(TestkitError::io("make a directory", Path::new("temporary")))?;
         let file = dir.path().join("prometheus.yml");
         std::fs::write(&file, config).map_err(TestkitError::io("write", &file))?;
         let mut ports = Ports::default();
         let port = ports.claim()?;
-        let command = command(&program.path, port, dir.path());
+        let mut command = command(&program.path, port, dir.path());
+        command.args(features.iter().map(|feature| format!("--enable-feature={feature}")));
         let process = ServerProcess::start("prometheus", command, dir.path())?;
         let mut prometheus = Self { process, port, _ports: ports, dir };
         prometheus.wait_ready().await?;

@@ -6,6 +6,8 @@ mod bench;
 mod derived;
 mod edge;
 mod fixture;
+#[cfg(feature = "layer")]
+mod libraries;
 mod native;
 
 use std::collections::BTreeSet;

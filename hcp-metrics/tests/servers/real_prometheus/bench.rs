@@ -72,7 +72,7 @@ pub(crate) fn program(major: u32) -> Option<PrometheusProgram> {
 impl Way {
     const BOTH: [Self; 2] = [Self::Direct, Self::Proxied];
 
-    fn job(self, page: &str) -> String {
+    pub(crate) fn job(self, page: &str) -> String {
         match self {
             Self::Direct => format!("{page}-direct"),
             Self::Proxied => format!("{page}-proxied"),
@@ -112,6 +112,15 @@ impl Bench {
         proxy.spawn(serve(listener, service, None, CancellationToken::new()));
         let prometheus = Prometheus::start(program, &text).await.expect("a server that starts");
         Self { fixture, prometheus, _proxy: proxy }
+    }
+
+    /// Uses a Prometheus with jobs of its own, whose targets `server` serves.
+    #[cfg(feature = "layer")]
+    pub(crate) async fn beside(
+        prometheus: Prometheus,
+        server: impl Future<Output = ()> + Send + 'static,
+    ) -> Self {
+        Self { fixture: Fixture::start().await, prometheus, _proxy: JoinSet::from_iter([server]) }
     }
 
     /// Waits until both jobs of the page have ended a scrape: successfully if `well` is `true`, or else with an error.
