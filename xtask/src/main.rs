@@ -9,6 +9,7 @@
 mod api;
 mod assets;
 mod bench;
+mod book;
 mod changes;
 mod cli;
 mod compile;

@@ -16,7 +16,9 @@ use crate::setup::{Folders, Tools};
 use crate::suite::{CLUSTER_API, ETCD_3_5_12, ETCD_3_6, ETCD_3_7, KUBELET, Suite};
 use crate::summary::{Notes, Verdict};
 use crate::test_programs::Programs;
-use crate::{api, compile, conda, consumer, examples, golang, nodes, oracle, package, pure_core};
+use crate::{
+    api, book, compile, conda, consumer, examples, golang, nodes, oracle, package, pure_core,
+};
 
 /// A stage.
 pub(crate) struct Stage {
@@ -93,6 +95,8 @@ pub(crate) const STAGES: &[Stage] = &[
         what: "no runtime without features", run: pure },
     Stage { name: "deny", from: Extent::Rest, track: Track::Background,
         what: "licences, sources and bans of dependencies", run: deny },
+    Stage { name: "book", from: Extent::Rest, track: Track::Background,
+        what: "the manual as HTML, with search", run: |_| book::build() },
     Stage { name: "doc", from: Extent::All, track: Track::Background,
         what: "documentation as HTML, warnings denied", run: doc },
     Stage { name: "oracle", from: Extent::All, track: Track::Background,
