@@ -5,7 +5,7 @@ use hcp_etcd::{Client, ClientOptions, Tls, backup::BackupStore};
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    rustls::crypto::ring::default_provider().install_default().map_err(|_| "installed twice")?;
+    let _ = rustls::ClientConfig::builder(); // installs the crypto provider of your features
     let args: Vec<String> = std::env::args().skip(1).collect();
     let options = match args.get(2..) {
         Some([]) => ClientOptions::default(),

@@ -115,7 +115,7 @@ rules! {
         OnAndOff {
             /// The feature.
             name: String,
-        } = "feature-on-and-off", "{name} is both enabled and disabled", "remove one of the two";
+        } = "feature-on-and-off", "{name} is both enabled and disabled", "remove the feature from one of the two lists";
         /// A feature is listed twice.
         NamedTwice {
             /// The feature.

@@ -32,7 +32,7 @@ pub enum NameError {
         value: String,
     },
     /// The text does not have the form `NAMESPACE/NAME`.
-    #[error("{value:?} is no cluster; write NAMESPACE/NAME")]
+    #[error("{value:?} is not a valid cluster name; write NAMESPACE/NAME")]
     NoNamespace {
         /// The text.
         value: String,

@@ -81,12 +81,14 @@
 #[cfg(feature = "backup")]
 pub mod backup;
 mod clock;
+mod counted;
 pub mod diagnosis;
 #[cfg(feature = "grpc")]
 mod grpc;
 pub mod health;
 #[cfg(feature = "kube")]
 pub mod kube;
+mod manual;
 #[cfg(feature = "metrics")]
 mod metric_types;
 #[cfg(feature = "metrics")]
@@ -130,6 +132,8 @@ pub use grpc::{
     SavedSnapshot, Secret, ServerVerifier, Tls, TlsError, Write,
 };
 pub use health::Observation;
+#[doc(hidden)]
+pub use manual::ManualPage;
 #[cfg(feature = "metrics")]
 pub use metrics::EtcdMetrics;
 #[cfg(feature = "grpc")]

@@ -144,7 +144,7 @@ impl EtcdMetrics {
         registry.register("member_revision", help, m.member_revision.clone());
         let help = "Duration of probes, and of the recovery steps made with them";
         registry.register_with_unit("probe", help, seconds(), m.probe.clone());
-        registry.register("problems", "Looks that ended with a problem", m.problems.clone());
+        registry.register("problems", "Probes with errors", m.problems.clone());
         metrics
     }
 

@@ -119,7 +119,9 @@ pub enum TopologyError {
         source: Box<Self>,
     },
     /// Two members have the same name.
-    #[error("member name {name} is used twice (entries {first} and {second}); give each its own")]
+    #[error(
+        "member name {name} is used twice (entries {first} and {second}); give each member its own name"
+    )]
     DuplicateName {
         /// The name.
         name: MemberName,
@@ -130,7 +132,7 @@ pub enum TopologyError {
     },
     /// Two members have the same URL.
     #[error(
-        "members {first} and {second} have the same {field} {url}; one of them would never be asked: give each its own"
+        "members {first} and {second} have the same {field} {url}; one of them would never be asked: give each member its own URL"
     )]
     DuplicateUrl {
         /// `client_url` or `peer_url`.

@@ -341,9 +341,20 @@ impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         const SHOWN: usize = 10;
         let (directory, size) = (self.directory.display(), self.bytes >> 10);
+        if self.is_empty {
+            writeln!(
+                f,
+                "EMPTY DUMP: neither the HostedCluster nor its control plane was found; check the name, the context and your permissions"
+            )?;
+        }
         writeln!(f, "{directory}: {} files, {size} KiB", self.files)?;
         self.archive.iter().try_for_each(|file| writeln!(f, "archive: {}", file.display()))?;
-        write!(f, "{} problems: open {directory}/index.html", self.problems)?;
+        write!(
+            f,
+            "{} problem{}: open {directory}/index.html",
+            self.problems,
+            if self.problems == 1 { "" } else { "s" }
+        )?;
         for gap in self.gaps.iter().take(SHOWN) {
             write!(f, "\nnot collected: {}: {}", gap.what, gap.why)?;
         }

@@ -73,7 +73,7 @@ pub(crate) enum Cause {
     Certificate(String),
     #[error("the pod {0} uses the network of its node, and is not scraped")]
     HostNetwork(String),
-    #[error("no pod with an address has its port")]
+    #[error("no pod with an IP address has the monitor's port")]
     NoPod,
     #[error("it selects far more than a control plane has; correct its selector")]
     TooMany,

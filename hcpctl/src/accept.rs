@@ -79,10 +79,10 @@ fn to_revoke(status: &ClusterStatus, wanted: &str) -> Result<Vec<String>> {
     };
     let ids: Vec<_> = status.acceptances.keys().filter(is_meant).cloned().collect();
     if ids.is_empty() {
-        let all: Vec<_> = status.acceptances.keys().collect();
-        return Err(
-            Exit::Refused.because(format!("{wanted:?} is not accepted; these are: {all:?}"))
-        );
+        let all: Vec<_> = status.acceptances.keys().cloned().collect();
+        let all = if all.is_empty() { "none".to_owned() } else { all.join(", ") };
+        return Err(Exit::Refused
+            .because(format!("{wanted:?} is not accepted; the accepted problems are: {all}")));
     }
     Ok(ids)
 }

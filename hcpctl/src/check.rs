@@ -64,7 +64,7 @@ pub(crate) fn note_passed_over(reason: &str, files: &[String]) {
         let (named, others) = files.split_at(files.len().min(10));
         let more =
             if others.is_empty() { String::new() } else { format!("; and {} more", others.len()) };
-        note(format!("passed over, because {reason}: {}{more}", Printable::new(&named.join("; "))));
+        note(format!("skipped, because {reason}: {}{more}", Printable::new(&named.join("; "))));
     }
 }
 

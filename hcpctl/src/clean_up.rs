@@ -41,7 +41,7 @@ impl CleanUp {
             events.write(Reason::CleanUpFinished, message).await;
         }
         let json = json!({ "cluster": cluster, "result": "finished" });
-        output.either(format!("the source has nothing of {cluster}"), &json)?;
+        output.either(format!("the source has no objects of {cluster}"), &json)?;
         Ok(Exit::Done)
     }
 }

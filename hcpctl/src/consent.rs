@@ -20,6 +20,11 @@ pub(crate) struct Consent {
 }
 
 impl Consent {
+    /// Returns `true` if nobody is asked, and Kubernetes may start this command again.
+    pub(crate) fn is_unattended_in_pod(&self) -> bool {
+        self.yes && std::env::var_os("KUBERNETES_SERVICE_HOST").is_some()
+    }
+
     /// Shows a plan and its management cluster. Returns `false` in a dry run, whose result is the plan. A "no" is an error.
     pub(crate) async fn ask(
         &self,

@@ -20,7 +20,7 @@ const SHOWN_GAPS: usize = 10;
 
 #[derive(clap::Args)]
 #[command(group = clap::ArgGroup::new("inside").args(["hosted", "hosted_kubeconfig"]))]
-#[command(mut_arg("access", |flag| flag.requires("hosted").help("The way to the hosted cluster's API server, for --hosted")))]
+#[command(mut_arg("access", |flag| flag.requires("hosted").help("How to reach the hosted cluster's API server, for --hosted")))]
 pub(crate) struct Collect {
     #[command(flatten)]
     cluster: ClusterArg,

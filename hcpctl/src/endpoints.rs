@@ -19,6 +19,7 @@ pub(crate) struct Endpoints {
     /// Client URLs of one or more members of etcd, with commas; needs no kubeconfig (or `ETCDCTL_ENDPOINTS`)
     #[arg(long, value_name = "URLS", value_delimiter = ',', help_heading = HEADING)]
     #[arg(conflicts_with = "access")]
+    #[arg(visible_alias = "etcd-endpoints")]
     endpoints: Vec<String>,
     /// `true` if the variables of `etcdctl` take the place of the flag.
     #[arg(skip)]
@@ -29,12 +30,15 @@ pub(crate) struct Endpoints {
 pub(crate) struct Credentials {
     /// The CA that has signed the certificates of the members, or these certificates themselves
     #[arg(long, value_name = "FILE", help_heading = HEADING)]
+    #[arg(visible_alias = "etcd-ca-file")]
     cacert: Option<PathBuf>,
     /// The client certificate
     #[arg(long, value_name = "FILE", requires_all = ["cacert", "key"], help_heading = HEADING)]
+    #[arg(visible_alias = "etcd-cert-file")]
     cert: Option<PathBuf>,
     /// The key of the client certificate
     #[arg(long, value_name = "FILE", requires = "cert", help_heading = HEADING)]
+    #[arg(visible_alias = "etcd-key-file")]
     key: Option<PathBuf>,
     /// The user of etcd, if clients must log in
     #[arg(long, value_name = "NAME", requires = "password_file", help_heading = HEADING)]
@@ -108,10 +112,8 @@ fn tls_of_variables() -> Result<Option<Tls>> {
         [None, None, None] => Ok(None),
         [Some(ca), None, None] => Ok(Some(Tls::from_ca_file(ca)?)),
         [Some(ca), Some(cert), Some(key)] => Ok(Some(Tls::from_files(ca, cert, key)?)),
-        _ => {
-            Err(Exit::Usage
-                .because("ETCDCTL_CERT and ETCDCTL_KEY need each other, and ETCDCTL_CACERT"))
-        }
+        _ => Err(Exit::Usage
+            .because("ETCDCTL_CERT, ETCDCTL_KEY and ETCDCTL_CACERT must be set together")),
     }
 }
 

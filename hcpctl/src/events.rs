@@ -68,7 +68,8 @@ impl Events {
 
     /// Leaves the error out, because more people can read an Event than the terminal.
     pub(crate) async fn stopped(&self, work: &str) {
-        self.write(Reason::CommandStopped, format!("{work} has stopped before its end")).await;
+        self.write(Reason::CommandStopped, format!("{work} has stopped before it was finished"))
+            .await;
     }
 
     /// Passes a result on, after an Event if it is an error.

@@ -22,19 +22,19 @@ pub(crate) fn of_plain_restore(error: &anyhow::Error) -> Option<&'static [&'stat
     };
     Some(match error {
         BackupError::DataLost(_) => &[
-            "for the newest data from before the loss, add --at last-good",
+            "to use the newest data from before the loss, add --at last-good",
             "to keep the present data instead, run `hcpctl backup accept NAME`",
         ],
         BackupError::Refused(refusal) => match **refusal {
             RestoreRefusal::Survivor { .. } => &[
-                "to make a backup of those data, add --save-survivor",
+                "to make a backup of the surviving member, add --save-survivor",
                 "to restore the older data, add --ignore-survivor",
             ],
             RestoreRefusal::OtherRestore { .. }
             | RestoreRefusal::DataChanged { .. }
             | RestoreRefusal::RestoredEarlier { .. }
             | RestoreRefusal::TooLate { .. } => {
-                &["to begin anew, add --anew; on hosts, do so on all of them"]
+                &["to start a new restore, add --anew; on hosts, do so on all of them"]
             }
             RestoreRefusal::UnknownMember { .. } => {
                 &["to list all members, add --initial-cluster NAME=PEER-URL,…"]
@@ -68,10 +68,14 @@ fn hint(action: NextAction) -> Option<String> {
         NextAction::GiveUpSource => "to give up the source, add --give-up-source",
         NextAction::AbandonUndo => "to abandon the undo, replace --undo by --abandon-undo",
         NextAction::ExpectNodes => "to expect fewer nodes, add --expect-nodes POOL=NUMBER",
-        NextAction::LeaveSilentNodes => "to go on without them, add --leave-silent-nodes",
-        NextAction::MoveAddressesByHand => "to point DNS there yourself, add --addresses-by-hand",
+        NextAction::LeaveSilentNodes => {
+            "to go on without the missing nodes, add --leave-silent-nodes"
+        }
+        NextAction::MoveAddressesByHand => {
+            "to point DNS at the destination yourself, add --addresses-by-hand"
+        }
         NextAction::SkipNetworkRestart => {
-            "to go on without the restart, add --skip-network-restart"
+            "to go on without the restart of the OVN pods, add --skip-network-restart"
         }
         NextAction::SkipDnsRestart => "to leave external DNS alone, add --skip-dns-restart",
         NextAction::MapImage => "to choose another mirror, add --map-image OLD=NEW",
@@ -83,7 +87,7 @@ fn hint(action: NextAction) -> Option<String> {
         NextAction::GiveHub => "to name the hub, add --hub-context CONTEXT",
         NextAction::GiveRecipients => "to give the public keys, add --recipients-file FILE",
         NextAction::GiveIdentity => "to give the private key, add --identity-file FILE",
-        NextAction::GiveSigningKey => "to give the key, add --signing-key-file FILE",
+        NextAction::GiveSigningKey => "to give the signing key, add --signing-key-file FILE",
         NextAction::LogInAgain => "log in again, and repeat the command",
         NextAction::NameSavedKey => {
             "to name a saved key, add --saved-key NAME; `backup take --whole` saves it with the backup"
@@ -91,14 +95,14 @@ fn hint(action: NextAction) -> Option<String> {
         NextAction::NamePrograms => {
             "to name the directory of etcd and etcdutl, add --programs DIRECTORY"
         }
-        NextAction::CorrectImportTime => "the time of the import is --time",
+        NextAction::CorrectImportTime => "to correct the time of the import, use --time",
         NextAction::RaiseImportLimit => "to raise the limit, add --size-limit BYTES",
         NextAction::AcceptRisk => "to accept a risk, add --accept-risk NAME",
-        NextAction::NameRelease => "to name a release on the way, add --via VERSION=IMAGE",
+        NextAction::NameRelease => "to name an intermediate release, add --via VERSION=IMAGE",
         NextAction::NamePrefix => "to name the prefix, add --etcd-prefix /PREFIX",
         NextAction::ShowSecrets => "to show the values of Secrets, add --show-secrets",
         NextAction::GiveEncryptionKey | NextAction::SupplyKey => {
-            "to give the key, add --key-file FILE"
+            "to give the encryption key, add --key-file FILE"
         }
         NextAction::GiveHostedCluster => {
             "to collect from the hosted cluster too, add --hosted, or its --hosted-kubeconfig FILE"

@@ -17,6 +17,7 @@ mod events;
 mod examples;
 mod exit;
 mod hints;
+mod man;
 mod metrics;
 mod objects;
 #[cfg(unix)]
@@ -120,6 +121,10 @@ enum Command {
         /// Your shell
         shell: Shell,
     },
+    /// Write a man page for each command
+    Man(man::Man),
+    /// Print the version and the commit
+    Version,
 }
 
 fn main() -> ExitCode {
@@ -156,7 +161,7 @@ fn start(cli: Cli) -> Result<Exit> {
 
 async fn run(Cli { command, kube, output, .. }: Cli) -> Result<Exit> {
     const AGAIN: &str = "to resume, run the same command again";
-    const ANEW: &str = "to begin anew, run the command again";
+    const ANEW: &str = "to start over, run the command again";
     let kube = &kube;
     match command {
         Command::Status(it) => Box::pin(it.run(kube, output)).await,
@@ -187,6 +192,12 @@ async fn run(Cli { command, kube, output, .. }: Cli) -> Result<Exit> {
         }
         Command::Metrics(metrics) => Box::pin(metrics.run(kube, output)).await,
         Command::Serve(it) => Box::pin(it.run(kube, output)).await,
+        Command::Man(man) => man.run(command_line(), output),
+        Command::Version => {
+            let json = serde_json::json!({ "version": env!("CARGO_PKG_VERSION"), "commit": env!("HCPCTL_COMMIT") });
+            output.either(Cli::command().render_version().trim_end(), &json)?;
+            Ok(Exit::Done)
+        }
         Command::Completion { shell } => {
             output.only_text()?;
             let mut script = Vec::new();

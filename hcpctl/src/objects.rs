@@ -192,7 +192,7 @@ impl Diff {
         let (older, newer) = (self.source.fetch(&older).await?, self.source.fetch(&newer).await?);
         let differences = older.diff(&newer, &selector(self.source.object.as_deref(), kube))?;
         note(format!(
-            "Objects that differ: {}. Keys that are no objects of Kubernetes were not compared.",
+            "Objects that differ: {}. Keys that are not objects of Kubernetes were not compared.",
             differences.len()
         ));
         output.document(lines(&differences), &differences)

@@ -37,7 +37,9 @@ impl Output {
     pub(crate) fn only_text(self) -> Result<()> {
         match self {
             Self::Text => Ok(()),
-            Self::Json => Err(Exit::Usage.because("this command has no JSON; leave out -o json")),
+            Self::Json => {
+                Err(Exit::Usage.because("this command has no JSON output; leave out -o json"))
+            }
         }
     }
 }

@@ -81,7 +81,7 @@ impl Pause {
             lines(proof.evidence().iter().map(|row| format!("  {}: {}", row.object, row.says)));
         if proof.provider_runs() {
             let text =
-                format!("the machine provider of {target} still runs; these parts stand still:");
+                format!("the machine provider of {target} still runs; these parts are paused:");
             return Answer::new(format!("{text}\n{evidence}"), &proof, Exit::Refused);
         }
         Answer::new(format!("{target} is paused:\n{evidence}"), &proof, Exit::Done)

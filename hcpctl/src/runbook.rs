@@ -115,6 +115,7 @@ struct Shared {
     delivery: Way,
     /// The CA of the store in PEM, for members that download from it
     #[arg(long, value_name = "FILE")]
+    #[arg(visible_alias = "store-ca-file")]
     ca_file: Option<PathBuf>,
     /// Leave out the trial pod, the pods that shorten the outage of a restore, and the trial cluster of a move
     #[arg(long)]
@@ -156,6 +157,12 @@ struct Prepared {
 
 impl Restore {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+        let Shared { consent, once, undo, .. } = &self.shared;
+        if consent.is_unattended_in_pod() && once.is_none() && !undo {
+            note(
+                "warning: if Kubernetes starts this pod again after the restore, the cluster is restored a second time and loses its new writes; add --once KEY, such as the UID of the Job",
+            );
+        }
         self.shared.run(self.prepare(kube), output).await
     }
 
@@ -307,7 +314,7 @@ impl Shared {
                         // The API server may be the reason for the signal.
                         let stopped = tokio::time::timeout(STOP_TIMEOUT, running.stop()).await;
                         if !matches!(stopped, Ok(Ok(()))) {
-                            note("the Lease was not given back, so the next run waits 30 seconds");
+                            note("the Lease was not released, so the next run waits 30 seconds");
                         }
                         return Err(interrupted());
                     }
@@ -366,7 +373,7 @@ impl Runbook {
     async fn record_start(self, events: &Events, is_undo: bool, is_continued: bool) {
         let verb = if is_continued { "resumes" } else { "begins" };
         let (reason, message) = match self {
-            _ if is_undo => (Reason::UndoStarted, format!("the {self} is being taken back")),
+            _ if is_undo => (Reason::UndoStarted, format!("the {self} is being undone")),
             Self::Restore => (Reason::RestoreStarted, format!("the {self} {verb}")),
             Self::Move => (Reason::MoveStarted, format!("the {self} {verb}")),
             // There is no HostedCluster yet.
@@ -437,5 +444,7 @@ fn pool_size(text: &str) -> Result<(String, u32), &'static str> {
 fn image_mapping(text: &str) -> Result<(String, String), &'static str> {
     let parts = text.split_once('=').filter(|(old, new)| !old.is_empty() && !new.is_empty());
     let parts = parts.map(|(old, new)| (old.to_owned(), new.to_owned()));
-    parts.ok_or("write two beginnings of an image, such as old.example/ocp=new.example/ocp")
+    parts.ok_or(
+        "write the old and the new prefix of the images, such as old.example/ocp=new.example/ocp",
+    )
 }

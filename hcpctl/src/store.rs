@@ -24,6 +24,7 @@ pub(crate) struct Store {
     region: Option<String>,
     /// Another server of the store than the cloud's own (or `HCP_STORE_ENDPOINT`)
     #[arg(long, value_name = "URL")]
+    #[arg(visible_alias = "store-endpoint")]
     endpoint: Option<String>,
     /// The KMS key with which S3 encrypts
     #[arg(long, value_name = "ID")]

@@ -84,6 +84,11 @@ fn upgrades_are_planned_from_files() {
 #[test]
 fn exit_codes_tell_refusals_from_failures_and_from_wrong_usage() {
     for (line, code, words) in [
+        ("version", 0, concat!("hcpctl ", env!("CARGO_PKG_VERSION"), " (")),
+        ("version -o json", 0, "\"commit\""),
+        ("restor", 2, "'restore'"),
+        ("backup list a/b --store . --store-endpoint https://a.invalid", 3, "has no endpoint"),
+        ("man Cargo.toml", 3, "choose a writable directory"),
         ("completion bash", 0, "--source-is-off"),
         ("check -f examples/data/pools-before.yaml", 0, "tuning"),
         ("check -f examples/data/oauth.yaml", 1, "identity providers"),
@@ -111,6 +116,25 @@ fn exit_codes_tell_refusals_from_failures_and_from_wrong_usage() {
     ] {
         let (out, err) = ends(&mut hcpctl(line), code);
         assert!(out.contains(words) || err.contains(words), "{line}\n{out}{err}");
+    }
+}
+
+#[test]
+fn each_command_has_a_man_page() {
+    let directory = tempfile::tempdir().unwrap();
+    let pages = directory.path().join("man1");
+    ends(hcpctl("man").arg(&pages), 0);
+    for (page, words) in [("hcpctl.1", "hcpctl\\-restore(1)"), ("hcpctl-backup-take.1", "whole")] {
+        assert!(std::fs::read_to_string(pages.join(page)).unwrap().contains(words), "{page}");
+    }
+}
+
+#[test]
+fn an_unattended_restore_in_a_pod_asks_for_a_key() {
+    for (flags, asks) in [("--yes", true), ("--yes --once a", false), ("--dry-run", false)] {
+        let mut restore = hcpctl(&format!("restore clusters/prod {flags}"));
+        let err = ends(restore.env("KUBERNETES_SERVICE_HOST", "127.0.0.1"), 2).1;
+        assert_eq!(err.contains("add --once"), asks, "{err}");
     }
 }
 

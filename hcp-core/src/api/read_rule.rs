@@ -9,10 +9,10 @@ crate::rules! {
         Syntax {
             /// A description of the problem.
             cause: String,
-        } = "syntax", "{cause}", "correct the text";
+        } = "syntax", "{cause}", "correct the syntax of the YAML or JSON";
         /// The value is not an object with `apiVersion` and `kind`.
         NotAnObject = "not-an-object",
-            "apiVersion or kind is missing", "read the objects again, because the text may be cut off";
+            "apiVersion or kind is missing", "read the objects again, because the input may be truncated";
         /// The API server sent only a part of the list.
         Incomplete = "incomplete-list",
             "the list is only the first of several pages", "add the other pages";

@@ -58,7 +58,7 @@ enum Written {
 
 /// A text that is not a valid quantity.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{text:?} is no quantity; write it as 8Gi or 500M")]
+#[error("{text:?} is not a valid quantity; write it as 8Gi or 500M")]
 #[non_exhaustive]
 pub struct QuantityError {
     /// The text.

@@ -33,7 +33,7 @@ pub enum ListError {
         problem: String,
     },
     /// The objects are too many or too large.
-    #[error("they exceed the limit of {} MiB; the largest one so far is {}; delete or shrink objects", .limit / MIB, Printable(.largest))]
+    #[error("the listed objects exceed the limit of {} MiB; the largest one so far is {}; delete or shrink objects", .limit / MIB, Printable(.largest))]
     TooLarge {
         /// The limit in bytes.
         limit: usize,

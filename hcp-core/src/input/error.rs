@@ -45,27 +45,27 @@ crate::rules! {
         /// The bytes are not text.
         Encoding = "encoding", "this is not text in UTF-8 or UTF-16", "unpack the file, or save it as UTF-8";
         /// The files are larger than [`MAX_BYTES`](super::MAX_BYTES).
-        TooLarge = "too-large", "the input is larger than 1 GiB", "read it in parts";
+        TooLarge = "too-large", "the input is larger than 1 GiB", "split the input into smaller files";
         /// A document is larger than [`MAX_VALUES`].
         TooManyValues = "too-many-values", "the document has more than {MAX_VALUES} values", "split it";
         /// A document is deeper than [`MAX_DEPTH`].
         TooDeep = "too-deep", "lists and maps are nested more than {MAX_DEPTH} deep", "check the brackets and the indentation";
         /// Aliases stand for far more data than the file has.
-        Aliases = "aliases", "the aliases repeat too much data", "write the values out";
+        Aliases = "aliases", "the aliases repeat too much data", "replace the YAML aliases with their values";
         /// The text is not valid YAML or JSON.
         Syntax {
             /// A description of the problem.
             cause: String,
-        } = "syntax", "{cause}", "correct the text";
+        } = "syntax", "{cause}", "correct the syntax of the YAML or JSON";
         /// A list or a map is used as a key. YAML reads the placeholders of Helm in this way.
         ComplexKey = "complex-key", "a key is a list or a map", "if this is a template, render it first";
         /// A map has a key twice.
         RepeatedKey {
             /// The key.
             key: String,
-        } = "repeated-key", "the key {key:?} is repeated", "remove one of them";
+        } = "repeated-key", "the key {key:?} is repeated", "remove one of the duplicate keys";
         /// Two objects follow each other without a separator.
-        NoSeparator = "no-separator", "a second object begins in the same document", "put a line with --- before it";
+        NoSeparator = "no-separator", "a second object begins in the same document", "put a line with --- before the second object";
         /// The API server sent only a part of the list.
         Incomplete = "incomplete-list", "the list is only the first of several pages", "add the other pages";
         /// The input has nothing that can be used.
@@ -74,7 +74,7 @@ crate::rules! {
             what: &'static str,
         } = "nothing-found", "there is no {what}", "check the path, or the command that wrote the input";
         /// Only one document can be used.
-        SecondDocument = "second-document", "a second document begins here", "keep only one";
+        SecondDocument = "second-document", "a second document begins here", "keep only one YAML document in this input";
         /// Settings are in a place where nothing reads them.
         Misplaced {
             /// The right place.

@@ -82,7 +82,7 @@ crate::rules! {
             kind: String,
         } = "member-of-another-type",
             "the type is {kind}, but these settings are for another type; HyperShift can copy the wrong Secrets",
-            "remove them, or move them to a provider of their own";
+            "remove these settings, or move them to a separate provider";
         /// The mapping method does not exist. The OAuth server does not start.
         MappingUnknown {
             /// The method.
@@ -95,7 +95,7 @@ crate::rules! {
         /// Somebody must create users and identities.
         LookupNeedsIdentities = "lookup-needs-identities",
             "with the method lookup, a user can only log in after you create a User, an Identity and a UserIdentityMapping",
-            "create them, or use claim";
+            "create these objects, or use the mapping method claim";
 
         /// The URL is not valid.
         UrlUnparsable {
@@ -114,7 +114,7 @@ crate::rules! {
         /// The URL contains a user name or a password.
         UrlUserInfo = "url-user-info",
             "the URL contains a user name or a password, which everybody who can read the object sees",
-            "remove it from the URL, and change the password";
+            "remove the credentials from the URL, and change the password";
         /// Users are sent to a server without TLS.
         UrlInsecure = "url-insecure",
             "the URL has the scheme http, so others can read what users send", "use https";
@@ -252,7 +252,7 @@ crate::rules! {
         /// Both URLs of the proxy are missing.
         NoRedirect = "no-redirect",
             "neither loginURL nor challengeURL is set, so the provider is never used",
-            "set at least one of them";
+            "set loginURL, challengeURL, or both";
         /// The URL has no placeholder for the original request.
         NoToken {
             /// A hint about a placeholder in the wrong place.
@@ -323,7 +323,7 @@ crate::rules! {
             names: String,
         } = "many-redirectors",
             "only one provider can have a challengeURL, but several have one: {names}",
-            "keep challengeURL in one of them";
+            "keep challengeURL in only one provider";
         /// Some providers redirect challenges, and others answer them.
         MixedChallenges {
             /// The names of the providers that redirect.

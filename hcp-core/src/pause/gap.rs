@@ -27,7 +27,7 @@ crate::rules! {
             /// The generation that was written.
             at_least: i64,
         } = "pause-stale-read",
-            "generation {generation} was read after generation {at_least} was written",
+            "generation {generation} was read after generation {at_least} was written, so the API server's answer is stale",
             "read again";
         /// `pausedUntil` does not pause the object.
         NotPaused {
@@ -85,7 +85,7 @@ crate::rules! {
         /// The `Cluster` of Cluster API is not paused, so machines are still created and deleted.
         ClusterActive = "pause-cluster-active",
             "the Cluster of Cluster API is not paused",
-            "wait; an operator before 4.18 never pauses it, so give that operator's version";
+            "wait; an operator before 4.18 never pauses the Cluster, so give that operator's version";
         /// Cluster API still manages the machines of a node pool.
         MachinesActive {
             /// The node pool.
@@ -115,7 +115,7 @@ crate::rules! {
         /// Somebody else has paused the object, too.
         Shared = "pause-shared",
             "somebody else has paused the object too, and can end the pause at any time",
-            "ask them to wait for you, and prove the pause again before each dangerous step";
+            "ask the owner of the other pause to wait for you, and verify the pause again before each dangerous step";
         /// The operator would not pass the end of the pause on.
         Blocked {
             /// The condition at which the operator stops.
@@ -139,6 +139,6 @@ crate::rules! {
         /// The provider for Agent or `KubeVirt` ignores the pause.
         ProviderRuns = "pause-provider-runs",
             "the machine provider ignores the pause, and may bind hosts or create virtual machines",
-            "scale it to zero, which needs the permissions to read and patch it and to list pods; the operator starts it again after the pause";
+            "scale Deployment capi-provider to zero, which needs permission to get and patch the Deployment and to list pods; the operator starts it again after the pause";
     }
 }

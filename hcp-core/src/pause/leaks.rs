@@ -68,7 +68,7 @@ crate::rules! {
             found: String,
         } = "pause-changed",
             "{owner} paused the object, but pausedUntil is {found} now",
-            "find out who changed it; unpausing the object as {owner} only removes the marker";
+            "find out who changed pausedUntil; unpausing the object as {owner} only removes the marker";
         /// `HyperShift` does not understand `pausedUntil`, and does not pause.
         Invalid {
             /// The value.

@@ -54,7 +54,7 @@ impl PausedUntilError {
             UpstreamMeaning::Active => ("does not pause", "remove the field, or write true"),
             UpstreamMeaning::Paused => ("is refused by HyperShift 4.18 and later", "write true"),
             UpstreamMeaning::Until(end) if end.timestamp().is_none() => {
-                ("is too late", "write true")
+                ("is too far in the future", "write true")
             }
             UpstreamMeaning::Invalid if text.starts_with('$') => {
                 ("is a shell variable", "use double quotes in the shell command")
@@ -149,7 +149,7 @@ mod tests {
             ("2024-03-03T03:28:48+24:00", "is neither true nor a valid time"),
             ("2024-03-03T03:28:48+01:60", "is neither true nor a valid time"),
             ("2024-03-03T03:28:48.00000000000000000Z", "is neither true nor a valid time"),
-            ("9999-12-31T23:59:59Z", "is too late"),
+            ("9999-12-31T23:59:59Z", "is too far in the future"),
             ("2024-06-30T23:59:60Z", "is neither true nor a valid time"),
             ("badValue", "is neither true nor a valid time"),
         ] {

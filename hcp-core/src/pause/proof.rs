@@ -443,7 +443,7 @@ fn condition(observed: &ObservedObject) -> Result<String, PauseGap> {
 fn remedy(stop: Option<&Condition>) -> String {
     stop.map_or_else(
         || "wait; if nothing changes, read the log of the operator".to_owned(),
-        |stop| format!("solve this problem, at which the controller stops: {stop}"),
+        |stop| format!("solve the problem at which the controller stops: {stop}"),
     )
 }
 

@@ -210,11 +210,15 @@ async fn read(
             let architectures = architectures.collect();
             // All architectures of a release have the same manifests.
             let first =
-                index.manifests.first().ok_or_else(|| not_a_release("the index is empty"))?;
+                index.manifests.first().ok_or_else(|| not_a_release("the image index is empty"))?;
             let first = reference.clone_with_digest(first.digest.clone());
             match client.pull_manifest(&first, credential).await?.0 {
                 OciManifest::Image(manifest) => (manifest, architectures),
-                OciManifest::ImageIndex(_) => return Err(not_a_release("an index of indexes")),
+                OciManifest::ImageIndex(_) => {
+                    return Err(not_a_release(
+                        "the image index refers to another index, which is not supported",
+                    ));
+                }
             }
         }
     };

@@ -27,7 +27,9 @@ pub fn obstacle(condition: &Condition) -> Option<(Severity, &'static str)> {
         {
             (Refusal, WAIT_FOR_ETCD)
         }
-        ("RolloutStalled", True) => (Warning, "do what the message says before the next step"),
+        ("RolloutStalled", True) => {
+            (Warning, "do what the condition's message says before the next step")
+        }
         // Most conditions are good, so this comes early.
         _ if condition.status == True => return None,
         // The operators stop before they come to the release.
@@ -44,7 +46,7 @@ pub fn obstacle(condition: &Condition) -> Option<(Severity, &'static str)> {
         }
         // The upgrade may not begin or not finish. Errors of a single round are frequent and harmless.
         (RECONCILIATION_SUCCEEDED | "ConfigOperatorReconciliationSucceeded", False) => {
-            (Warning, "remove the cause, unless the next round succeeds")
+            (Warning, "remove the cause, unless the operator's next reconciliation succeeds")
         }
         ("ControlPlaneConnectionAvailable" | "DataPlaneConnectionAvailable", False) => {
             (Warning, "repair the network between the control plane and the nodes")

@@ -47,7 +47,7 @@ crate::rules! {
             "the input has no node pool of this cluster",
             "add its NodePools to the input; if there are none, accept this rule";
         /// The object is being deleted.
-        BeingDeleted = "being-deleted", "the object is being deleted", "wait until it is gone";
+        BeingDeleted = "being-deleted", "the object is being deleted", "wait until the deletion has finished";
         /// No version is completely rolled out yet.
         NotInstalled = "not-installed",
             "no version is completely installed yet",
@@ -109,27 +109,27 @@ crate::rules! {
             cause: String,
         } = "spec-not-allowed",
             "the spec already asks for {wanted}, which is not allowed: {cause}",
-            "write {running} back at once";
+            "set the release in the spec back to {running} at once";
         /// The control plane may already run a release whose version is not known. The target could be older.
         ReleaseUnknown {
             /// The image in the spec.
             image: String,
         } = "release-unknown",
             "the control plane may already run {image}, whose version is not known, so the target could be older",
-            "name this image and its version as a release on the way";
+            "name this image and its version as an intermediate release";
         /// The operator may have begun with the release in the spec, though the status does not prove it. The target is older.
         MayHaveBegun {
             /// The version in the spec, or a description if the spec has changed since.
             release: String,
         } = "may-have-begun",
-            "the control plane may already run {release}, and must not go back then",
+            "the control plane may already run {release}, and must not be downgraded from that release",
             "read spec.releaseImage of the HostedControlPlane; if that is not newer than the target, accept this rule";
         /// The last rollout is not finished.
         RolloutUnfinished {
             /// The state of the rollout.
             state: String,
         } = "rollout-unfinished",
-            "the last rollout is not finished: {state}", "wait until it is finished";
+            "the last rollout is not finished: {state}", "wait until the rollout is finished";
         /// The operator has not started the rollout, and only `metadata.managedFields` shows for how long.
         AgeUnknown = "age-unknown",
             "the operator has not started the rollout, and the object does not show since when",
@@ -213,7 +213,7 @@ crate::rules! {
         Prerelease {
             /// The version.
             version: ReleaseVersion,
-        } = "prerelease", "{version} is a prerelease", "use it only for tests";
+        } = "prerelease", "{version} is a prerelease", "use prereleases only for test clusters";
         /// OpenShift SDN does not support new minor versions.
         SdnMinorUpgrade = "sdn-minor-upgrade",
             "clusters with OpenShiftSDN cannot get a new minor version",
@@ -248,7 +248,7 @@ crate::rules! {
         /// The cluster does not report whether it can get a new minor version.
         UpgradeableUnknown = "upgradeable-unknown",
             "the condition ClusterVersionUpgradeable is missing",
-            "wait until the operator reports it";
+            "wait until the operator reports the condition";
         /// The annotation `force-upgrade-to` names another image.
         StaleForce {
             /// The image in the annotation.
@@ -318,7 +318,7 @@ crate::rules! {
             /// The platform.
             platform: PlatformType,
         } = "undocumented-platform",
-            "the documentation of 4.15 does not cover updates on {platform}", "ask the support";
+            "the documentation of 4.15 does not cover updates on {platform}", "ask the vendor's support before you upgrade";
 
         /// `HyperShift` only replaces the machines of the pool that a person deletes.
         OnDelete = "on-delete",
@@ -358,7 +358,7 @@ crate::rules! {
             image: String,
         } = "pool-release-unknown",
             "the nodes may get {image}, whose version is not known, so the target could be older",
-            "name this image and its version as a release on the way, or check again when the pool runs the release of its spec";
+            "name this image and its version as an intermediate release, or check again when the pool runs the release of its spec";
         /// The nodes are newer than the control plane.
         PoolAhead {
             /// The version of the nodes.
@@ -446,7 +446,7 @@ crate::rules! {
             message: String,
         } = "risk-applies",
             "the update to {to} has the risk {name}: {message}",
-            "read {url}, and accept the risk {name} if you can bear it";
+            "read {url}, and accept the risk {name} if it is tolerable for this cluster";
         /// An update on the path has a risk for some clusters, and this cluster does not report whether it is one of them.
         RiskNotEvaluated {
             /// The version that the update leads to.
@@ -459,14 +459,14 @@ crate::rules! {
             message: String,
         } = "risk-not-evaluated",
             "the update to {to} may have the risk {name} (not evaluated): {message}",
-            "read {url}, and accept the risk {name} if you can bear it";
+            "read {url}, and accept the risk {name} if it is tolerable for this cluster";
 
         /// A controller has seen this release fail on the object, and somebody has taken it back.
         TakenBack {
             /// The image of the release.
             image: String,
         } = "release-taken-back",
-            "{image} has failed here and was taken back, so no cluster takes another step",
+            "{image} has failed here and was rolled back, so no cluster takes another step",
             "choose another target, or remove the annotation hcp/upgrade-failed to try again";
         /// The Deployment of the operator has no ready pod.
         OperatorDown = "operator-down",

@@ -87,8 +87,8 @@ crate::rules! {
             /// The next minor version of the oldest API server.
             next: String,
         } = "skew-target-out-of-reach",
-            "the API servers cannot get {target} next, because they may neither skip a minor \
-             version nor go back",
+            "the API servers cannot get {target} next, because they may neither skip a minor version nor be \
+             downgraded",
             "bring all API servers to {next} first, or choose that version";
         /// kube-proxy and the kubelet of one node are further apart than Kubernetes allows.
         ProxyApart {

@@ -11,7 +11,7 @@ const MAPPED: RangeInclusive<Minor> = Minor::of_4(3)..=Minor::of_4(24);
 const NO_VERSION: &str = "the text is neither a version nor an image with one";
 const OTHER_PRODUCT: &str = "the version is neither one of Kubernetes 1, nor of OpenShift 4 or 5";
 const NO_TAG: &str = "the image has no tag, and a digest does not show the version";
-const OTHER_TAG: &str = "the tag of the image is no version of OpenShift or Kubernetes";
+const OTHER_TAG: &str = "the tag of the image is not a version of OpenShift or Kubernetes";
 
 /// The version of a control plane or a kubelet.
 pub(super) struct Component {

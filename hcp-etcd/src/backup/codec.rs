@@ -167,7 +167,9 @@ fn decompress(
     };
     copy(plain.by_ref().take(limit), output, observe)?;
     if plain.read(&mut [0])? > 0 {
-        return Err(io::Error::other(format!("it has more than its {limit} bytes")));
+        return Err(io::Error::other(format!(
+            "the unpacked data exceed the expected {limit} bytes"
+        )));
     }
     Ok(())
 }

@@ -89,7 +89,9 @@ impl StoreConfig {
     fn place(&self) -> Result<BackupStore, BackupError> {
         const FORMS: &str = "its URL must be a directory, s3://BUCKET, gs://BUCKET or azure://ACCOUNT/CONTAINER, perhaps with a /FOLDER, and without credentials";
         if self.kms_key.is_some() && !self.url.starts_with("s3://") {
-            return Err(refused("only S3 has a KMS key; use recipients"));
+            return Err(refused(
+                "only S3 stores support a KMS key; encrypt with age recipients instead",
+            ));
         }
         let Some((scheme, rest)) = self.url.split_once("://") else {
             // A mistyped bucket, such as `s3:/backups`, must not become a local directory.

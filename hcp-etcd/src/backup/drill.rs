@@ -16,6 +16,7 @@ use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout};
 use tonic::transport::Endpoint;
 
+use crate::counted::counted;
 use crate::health::{Alarm, AlarmKind};
 use crate::snapshot::{RestoreError, RestoreMember, alarms, inspect};
 
@@ -264,8 +265,9 @@ impl fmt::Display for Drill {
         let Self { backup, keys, revision, took, alarms, has_written } = self;
         write!(
             f,
-            "{backup}\n  restored in {:.1} s: etcd has {keys} keys at revision {revision}",
-            took.as_secs_f64()
+            "{backup}\n  restored in {:.1} s: etcd has {} at revision {revision}",
+            took.as_secs_f64(),
+            counted(keys, "key")
         )?;
         f.write_str(if *has_written {
             ", and accepts writes"

@@ -36,7 +36,7 @@ pub enum BackupError {
     Config(String),
     /// The store refused a request, or did not answer.
     #[error(
-        "cannot {action} {object}: {reason}; check that the store can be reached and has space, and what you may do there"
+        "cannot {action} {object}: {reason}; check that the store can be reached and has space, and that you have permission"
     )]
     Store {
         /// The request, as a verb.
@@ -74,7 +74,7 @@ pub enum BackupError {
         problem: String,
     },
     /// There is already a backup for the same time.
-    #[error("{object} is there already; list the backups")]
+    #[error("{object} already exists in the store; list the backups to check it")]
     AlreadyTaken {
         /// The manifest of the other backup.
         object: String,
@@ -152,7 +152,7 @@ pub enum BackupError {
         problem: ImportProblem,
     },
     /// An entry of the store that cannot be trusted may be the newest backup.
-    #[error("the newest backup is in doubt: {0}; name a backup, or delete that entry")]
+    #[error("the newest backup is in doubt: {0}; choose a backup by its id, or delete that entry")]
     NewestInDoubt(Box<Flawed>),
     /// The store has trusted keys, and none of them has signed a manifest as it is.
     #[error("{object} {}; use another backup, and find out who has written to the store", if *is_missing { Flaw::UNSIGNED } else { Flaw::WRONG_SIGNATURE })]
@@ -197,7 +197,7 @@ pub enum BackupError {
         proved_after: Option<Timestamp>,
     },
     /// Two recordings under one name have different data for the same time.
-    #[error("{} and {} have different data for the same time, so two clusters have one name, or a clock was wrong; move the wrong folder away", folders[0].escape_debug(), folders[1].escape_debug())]
+    #[error("{} and {} have different data for the same time, so two clusters have one name, or a clock was wrong; move the wrong cluster's folder out of the store", folders[0].escape_debug(), folders[1].escape_debug())]
     #[non_exhaustive]
     TwoClusters {
         /// The folders of their segments.
@@ -212,12 +212,12 @@ pub enum BackupError {
     },
     /// The store requires encryption, and the data would be plain.
     #[error(
-        "the store requires encryption, so nothing was written; give it recipients, and do not ask for plain snapshots"
+        "the store requires encryption, so nothing was written; configure age recipients, and do not ask for plain snapshots"
     )]
     #[non_exhaustive]
     EncryptionRequired,
     /// The newest data in the store are from after a loss, so there is no default.
-    #[error("{0}; name the data that you want, or accept the loss")]
+    #[error("{0}; choose a backup or a moment from before the loss, or accept the loss")]
     DataLost(Box<Loss>),
     /// A restore does not begin, or cannot go on with these arguments.
     #[error(transparent)]

@@ -88,7 +88,7 @@ impl Http {
                 }
                 () = silence(&sent, patience) => {}
             }
-            warn!(host = server.host(), ?patience, "a connection to the store is silent");
+            warn!(host = server.host(), ?patience, "a connection to the store transfers no data");
             // A firewall that has forgotten this connection has forgotten the idle ones, too.
             *client() = pool(&self.connector);
         }

@@ -80,7 +80,7 @@ pub enum ImportProblem {
     NeedsCompression(Archive),
     /// The archive is cut or damaged, or uses an unknown method.
     #[error(
-        "this {0} file cannot be unpacked ({1}); if it is cut or damaged, fetch it again, or else unpack it by hand"
+        "this {0} file cannot be unpacked ({1}); if it is truncated or damaged, fetch it again, or else unpack it by hand"
     )]
     BrokenArchive(Archive, io::Error),
     /// A zip or tar file has this number of files, and not exactly one database among them.
@@ -95,19 +95,21 @@ pub enum ImportProblem {
     TooLarge(u64),
     /// The content does not begin as a database does.
     #[error(
-        "its content is neither a snapshot nor a database of etcd; if it is encrypted or packed in another format, open it first"
+        "its content is neither a snapshot nor a database of etcd; if it is encrypted or packed in another format, decrypt or unpack it first"
     )]
     NoDatabase,
     /// The snapshot or database is cut or damaged.
     #[error(
-        "it is cut or damaged ({0}); fetch it again, and copy a database only while its member is stopped"
+        "it is truncated or damaged ({0}); fetch it again, and copy a database only while its member is stopped"
     )]
     Damaged(Box<SnapshotError>),
     /// The stated time has not come yet. Correct [`ImportOptions::time`].
     #[error("its time {0} is in the future; correct the time of the import")]
     FromFuture(Timestamp),
     /// A tar file is cut or damaged.
-    #[error("this tar file cannot be unpacked ({0}); if it is cut or damaged, fetch it again")]
+    #[error(
+        "this tar file cannot be unpacked ({0}); if it is truncated or damaged, fetch it again"
+    )]
     BrokenTar(io::Error),
     /// The file may be intact, but a machine with another byte order has written it.
     #[error("{0}; restore it with etcdutl on a machine of that kind")]

@@ -22,7 +22,9 @@ pub(super) fn parse_lines<K>(
     let is_comment = |line: &str| line.starts_with('#') || line.starts_with("untrusted comment:");
     let keys = lines
         .filter(|(line, _)| !line.is_empty() && !is_comment(line))
-        .map(|(line, number)| parse(line).ok_or_else(|| format!("line {number} is no {expected}")))
+        .map(|(line, number)| {
+            parse(line).ok_or_else(|| format!("line {number} is not a {expected}"))
+        })
         .collect::<Result<Vec<_>, _>>()?;
     if keys.is_empty() { Err(format!("there is no {expected}")) } else { Ok(keys) }
 }
@@ -40,6 +42,6 @@ pub(super) fn read<T>(
     };
     let name = path.display().to_string();
     let is_key = PRIVATE.iter().any(|start| name.contains(start));
-    let name = if is_key { "a key was given as the name of a file" } else { &name };
+    let name = if is_key { "a key was given where a file name is expected" } else { &name };
     parsed.map_err(|problem| BackupError::Config(format!("{name}: {problem}")))
 }

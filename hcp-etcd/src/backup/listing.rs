@@ -116,7 +116,7 @@ impl fmt::Display for Flawed {
             Flaw::NewerFormat { format } => {
                 write!(f, "has format {format}, which only a newer version of this program reads")
             }
-            Flaw::SnapshotLost => f.write_str("names a snapshot that is missing or cut"),
+            Flaw::SnapshotLost => f.write_str("names a snapshot that is missing or truncated"),
             Flaw::AttachmentLost => f.write_str("has lost its attachment, so it holds only etcd"),
             Flaw::ManifestLost => f.write_str(
                 "is missing beside its snapshot; it was deleted, or its writer was killed",

@@ -8,6 +8,7 @@ use jiff::Timestamp;
 use object_store::path::Path;
 use serde::{Deserialize, Serialize};
 
+use crate::counted::counted;
 use crate::health::HashKv;
 use crate::snapshot::{EncryptionKey, Sha256Digest};
 use crate::time::{after, whole_seconds};
@@ -256,7 +257,7 @@ impl Backup {
         }
         let broken = |error| BackupError::Manifest {
             object: object.to_string(),
-            problem: format!("is no manifest ({error})").replace(char::is_control, " "),
+            problem: format!("is not a valid manifest ({error})").replace(char::is_control, " "),
         };
         let Header { format } = serde_json::from_slice(json).map_err(broken)?;
         if format > FORMAT {
@@ -280,7 +281,10 @@ pub(super) fn directory(cluster: &str) -> Path {
 /// Refuses a cluster that would have no directory of its own.
 pub(super) fn check_name(cluster: &str) -> Result<(), BackupError> {
     if directory(cluster).as_ref().is_empty() {
-        return Err(BackupError::Config("the cluster has no name; give it one".to_owned()));
+        return Err(BackupError::Config(
+            "the cluster name is empty; give the name under which its backups are stored"
+                .to_owned(),
+        ));
     }
     Ok(())
 }
@@ -331,7 +335,7 @@ impl fmt::Display for Backup {
         } else {
             write!(f, "{cluster} at an unknown time")?;
         }
-        write!(f, ": revision {revision}, {keys} keys, {}", megabytes(*size))?;
+        write!(f, ": revision {revision}, {}, {}", counted(keys, "key"), megabytes(*size))?;
         if let Some(encoded) = &self.encoded {
             write!(f, " ({} {})", megabytes(encoded.size), encoded.encoding)?;
         }
@@ -365,6 +369,6 @@ impl fmt::Display for Backup {
         self.unsaved_keys.iter().try_for_each(|key| {
             write!(f, " {} ({})", key.name.escape_debug(), key.provider.escape_debug())
         })?;
-        f.write_str("; save it, and name it as a saved key")
+        f.write_str("; save the key, and name it as a saved key")
     }
 }

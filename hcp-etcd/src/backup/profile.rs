@@ -145,8 +145,14 @@ impl Location {
     }
 
     fn error(&self, problem: &str) -> BackupError {
-        let files: Vec<_> = self.config.iter().chain(&self.credentials).collect();
-        BackupError::Config(format!("the AWS profile {} in {files:?} {problem}", self.name))
+        let files: Vec<_> = self
+            .config
+            .iter()
+            .chain(&self.credentials)
+            .map(|file| file.display().to_string())
+            .collect();
+        let files = files.join(" or ");
+        BackupError::Config(format!("the AWS profile {} in {files} {problem}", self.name))
     }
 }
 

@@ -106,5 +106,8 @@ impl Body for Receiving {
 }
 
 pub(super) fn silent(time: Duration) -> io::Error {
-    io::Error::new(io::ErrorKind::TimedOut, format!("the connection was silent for {time:?}"))
+    io::Error::new(
+        io::ErrorKind::TimedOut,
+        format!("the connection has transferred no data for {time:?}"),
+    )
 }

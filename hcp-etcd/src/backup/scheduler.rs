@@ -262,7 +262,7 @@ impl Backups {
                 warn!(
                     hosted_cluster,
                     error = cause,
-                    "a backup or its cleaning failed; trying again"
+                    "a backup or the deletion of expired backups has failed; trying again"
                 );
                 let _ = self.problem.send_replace(Some(Arc::new(error)));
                 #[cfg(feature = "metrics")]
@@ -422,7 +422,7 @@ impl Backups {
         let made =
             self.store.make_room(&self.cluster, openshift_id, &self.retention, &report).await;
         if let Err(error) = made {
-            warn!(hosted_cluster, %error, "old backups stay");
+            warn!(hosted_cluster, %error, "expired backups could not be deleted");
         }
     }
 

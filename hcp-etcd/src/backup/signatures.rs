@@ -1,9 +1,14 @@
 //! [`Signatures`]: the settings of a store for signing manifests, and for checking them.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use object_store::ObjectMeta;
 use object_store::path::Path;
 
 use super::BackupError;
 use super::error::NO_SIGNING_KEY;
+use super::manifest::SIGNATURE;
 #[cfg(feature = "signatures")]
 use super::signing_keys::{SigningKey, TrustedKeys};
 
@@ -14,9 +19,37 @@ pub(super) struct Signatures {
     pub(super) own: Option<SigningKey>,
     #[cfg(feature = "signatures")]
     pub(super) trusted: Option<TrustedKeys>,
+    ignored: Arc<Ignored>,
+}
+
+/// What the clones of a store know about signatures that they cannot check.
+#[derive(Default)]
+struct Ignored {
+    are_listed: AtomicBool,
+    has_warned: AtomicBool,
 }
 
 impl Signatures {
+    /// Remembers whether the files from which a caller chooses a backup have signatures.
+    pub(super) fn notice(&self, files: &[ObjectMeta]) {
+        if files.iter().any(|file| file.location.extension() == Some(SIGNATURE)) {
+            self.ignored.are_listed.store(true, Ordering::Relaxed);
+        }
+    }
+
+    /// Warns once if data are read from a store with signatures, but without trusted keys.
+    pub(super) fn warn_if_ignored(&self) {
+        if !self.are_required()
+            && self.ignored.are_listed.load(Ordering::Relaxed)
+            && !self.ignored.has_warned.swap(true, Ordering::Relaxed)
+        {
+            tracing::warn!(
+                target: "hcp_etcd::unchecked",
+                "the store has signed backups, but no signature is checked; configure the trusted keys"
+            );
+        }
+    }
+
     /// Refuses to write a backup that this store would refuse to read.
     pub(super) fn check_writable(&self) -> Result<(), BackupError> {
         if !self.are_required() || self.trusts_itself() {

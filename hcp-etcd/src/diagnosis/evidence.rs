@@ -187,9 +187,9 @@ impl fmt::Display for Evidence {
             Self::Exited { cause, exits: 0 | 1 } => write!(f, "process ended: {cause}"),
             Self::Exited { cause, exits } => write!(f, "process ended {exits} times: {cause}"),
             Self::NotRunning => f.write_str("process does not run"),
-            Self::ConnectedToPeers => {
-                f.write_str("the other members are connected to it, only we cannot reach it")
-            }
+            Self::ConnectedToPeers => f.write_str(
+                "the other members are connected to it, but this program cannot reach it",
+            ),
             Self::PeersCannotConnect => f.write_str("other members cannot connect to it"),
             Self::PeerUrlDiffers { listed } => {
                 write!(
@@ -231,7 +231,7 @@ impl fmt::Display for Evidence {
             Self::NotInEachOthersList { other, listed } => {
                 write!(
                     f,
-                    "it and {other} both reach a quorum, and its list of {listed} members is another"
+                    "it and {other} both reach a quorum, but their member lists differ (entries in its list: {listed})"
                 )
             }
         }

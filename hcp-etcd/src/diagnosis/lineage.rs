@@ -202,12 +202,12 @@ impl fmt::Display for LostHistory {
             Self::WentBack { was, is } if is.raft_term < was.raft_term => {
                 write!(f, "the cluster fell from raft term {} to {}", was.raft_term, is.raft_term)
             }
-            Self::WentBack { .. } => f.write_str("the cluster was formed anew"),
+            Self::WentBack { .. } => f.write_str("the cluster was bootstrapped again"),
             Self::MembersGone { was, is } => {
                 write!(f, "the member list has {is} of the {was} members that belong to it")
             }
             Self::OtherData { members } => {
-                write!(f, "{members} members serve with other data than before")
+                write!(f, "members that serve other data than before: {members}")
             }
             Self::Overwritten => f.write_str(
                 "the stores differed, and members may have copied the corrupt one since",

@@ -584,7 +584,7 @@ impl fmt::Display for Diagnosis {
             }
             _ if self.is_unverified() => writeln!(f, ", but a check has failed")?,
             0.. => writeln!(f, ", {tolerance} more may fail")?,
-            _ => writeln!(f, ", {} too few", -tolerance)?,
+            _ => writeln!(f, ", {} more needed for a quorum", -tolerance)?,
         }
         for kind in [AlarmKind::NoSpace, AlarmKind::Corrupt] {
             if self.alarms.iter().any(|alarm| alarm.kind == kind) {

@@ -206,7 +206,7 @@ async fn link(
     }
     let why = match listed.client_urls.as_slice() {
         [] => "it advertises no client URL".to_owned(),
-        urls => format!("it advertises {}, which does not lead to it from here", urls.join(", ")),
+        urls => format!("it advertises {}, which this program cannot reach", urls.join(", ")),
     };
     let nowhere = format!("{}://{}.invalid:2379", scheme(vantage.has_tls), listed.id).parse();
     Ok(at(nowhere.map_err(DiscoveryError::Members)?)?.with_reach(Reach::Missing(why)))

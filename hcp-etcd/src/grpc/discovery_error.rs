@@ -31,7 +31,7 @@ pub enum DiscoveryError {
     #[error(transparent)]
     Client(#[from] ClientError),
     /// No endpoint has returned a member list.
-    #[error("no endpoint tells the members of etcd:{}", lines(.0))]
+    #[error("no endpoint has returned the member list of etcd:{}", lines(.0))]
     NoAnswer(Vec<FailedEndpoint>),
     /// Two endpoints belong to different clusters. Their cluster ids may be equal, for example
     /// after `--force-new-cluster`.

@@ -201,7 +201,7 @@ impl Feed {
         let read = read.map_err(|error| self.failed(&error))?;
         self.awaited = read.position.map(|position| position.revision);
         self.ask_for_end().await?;
-        read.position.ok_or_else(|| self.ended("its user must not read all keys"))
+        read.position.ok_or_else(|| self.ended("the etcd user lacks permission to read all keys"))
     }
 
     /// Returns the granted time to live of a lease in seconds, or `None` if it has ended.

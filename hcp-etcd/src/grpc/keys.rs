@@ -45,8 +45,12 @@ impl Keys {
     /// Makes a linearizable read.
     pub(crate) async fn position(&self) -> Result<Position, ApiError> {
         let read = probe::read(&self.session, Deadline::after(self.timeout)).await;
-        let hidden =
-            || ProbeError::new(ProbeErrorKind::Unauthorized, "its user must read all keys");
+        let hidden = || {
+            ProbeError::new(
+                ProbeErrorKind::Unauthorized,
+                "the etcd user lacks permission to read all keys",
+            )
+        };
         let position = read.and_then(|read| read.position.ok_or_else(hidden));
         position.map_err(|error| self.failed("Range", &error))
     }

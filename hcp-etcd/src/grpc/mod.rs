@@ -410,7 +410,7 @@ impl Inner {
             }
         };
         if renewed {
-            tracing::info!("certificates changed; members are connected anew");
+            tracing::info!("certificates changed; reconnecting to the members");
             self.disconnect().await;
         }
     }

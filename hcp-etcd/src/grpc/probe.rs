@@ -274,7 +274,7 @@ fn blame_ourselves(
     let why = if stalled > allowed / 4 {
         "this process is overloaded; give it more processor time"
     } else {
-        "the API server is too slow to tell the address of the pod"
+        "the API server is too slow to return the address of the pod"
     };
     let error = ProbeError::new(Kind::NotProbed, why);
     *observed = MemberObservation::unanswered(observed.name.clone(), &error);

@@ -82,8 +82,8 @@ pub enum TlsError {
     },
     /// The program has not installed a crypto provider.
     #[error(
-        "rustls has no crypto provider; install one when your program starts, as \
-         `rustls::crypto::ring::default_provider().install_default()`, or build the configuration yourself"
+        "rustls has no crypto provider; install one when your program starts, with \
+         `CryptoProvider::install_default`, or build the configuration yourself"
     )]
     NoCryptoProvider,
     /// rustls cannot use the certificate or the key.
@@ -272,7 +272,10 @@ impl Pem {
             return Ok(certificates);
         }
         Err(if PrivateKeyDer::from_pem_slice(&self.text).is_ok() {
-            self.error("holds a private key and no certificate", "swap the two back")
+            self.error(
+                "holds a private key and no certificate",
+                "the certificate and the key may be swapped; check both paths",
+            )
         } else {
             self.error("holds no certificate", "give PEM with BEGIN CERTIFICATE lines")
         })
@@ -282,7 +285,10 @@ impl Pem {
         PrivateKeyDer::from_pem_slice(&self.text).map_err(|_| {
             let is_certificate = CertificateDer::from_pem_slice(&self.text).is_ok();
             if is_certificate {
-                self.error("holds a certificate and no private key", "swap the two back")
+                self.error(
+                    "holds a certificate and no private key",
+                    "the certificate and the key may be swapped; check both paths",
+                )
             } else {
                 self.error(
                     "holds no private key",

@@ -115,7 +115,7 @@ impl AsyncRead for Wire {
                 let words = if self.heard {
                     "the server closed the connection"
                 } else {
-                    "the server closed the connection without a word; is this its client port?"
+                    "the server closed the connection without an answer; check that this is its client port"
                 };
                 self.note(ProbeError::new(ProbeErrorKind::ConnectionLost, words));
             }

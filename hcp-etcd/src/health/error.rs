@@ -120,9 +120,10 @@ impl ProbeError {
                 "the etcd user lacks a role",
                 "comparisons, snapshots and maintenance need `etcdctl user grant-role USER root`",
             ),
-            ProbeErrorKind::ClientCertificateRefused if says("CertificateExpired") => {
-                ("client certificate refused as expired", "renew it, and check the clock")
-            }
+            ProbeErrorKind::ClientCertificateRefused if says("CertificateExpired") => (
+                "client certificate refused as expired",
+                "renew the client certificate, and check the clock",
+            ),
             _ if self.is_isolated() => ("unreachable", "read its log"),
             kind => (kind.words(), kind.remedy()),
         }
@@ -220,7 +221,9 @@ impl ProbeErrorKind {
             Self::ConnectionRefused => {
                 "check that the member runs and that the URL's port is its client port"
             }
-            Self::Unreachable => "check that the host is up, and the network between here and it",
+            Self::Unreachable => {
+                "check that the host is up, and the network between this program and the host"
+            }
             Self::UnknownHost => "check the host in the client URL and the resolver",
             Self::ConnectionLost => "look at the member's log; it may be restarting",
             Self::UntrustedServer => "use the CA that signed the member's serving certificate",
@@ -245,14 +248,14 @@ impl ProbeErrorKind {
             }
             Self::Overloaded => "wait; the member's disk or its followers are too slow",
             Self::IsLearner => "wait until the member is a voter",
-            Self::CorruptCluster => {
-                "find the member that differs by its hash, and replace that one"
-            }
+            Self::CorruptCluster => "find the member whose hash differs, and replace that member",
             Self::BadAnswer => {
                 "check that the URL is an etcd client endpoint, of a version this crate knows"
             }
             Self::Refused => "read the server's message",
-            Self::OutOfReach => "add an endpoint that leads to this member, or run nearer to it",
+            Self::OutOfReach => {
+                "add an endpoint that leads to this member, or run this program in the member's network"
+            }
             Self::Tunnel => {
                 "check the permission for pods/portforward, the API server, and the kubelet of the pod's node"
             }

@@ -257,7 +257,7 @@ impl Observation {
                 Some(index) => given.swap_remove(index),
                 None => MemberObservation::unanswered(
                     declared.name.clone(),
-                    &ProbeError::new(ProbeErrorKind::NotProbed, "nobody asked this member"),
+                    &ProbeError::new(ProbeErrorKind::NotProbed, "this member was not probed"),
                 ),
             })
             .collect();

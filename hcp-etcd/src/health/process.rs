@@ -240,7 +240,7 @@ impl ExitCause {
     pub const fn words(self) -> &'static str {
         match self {
             Self::Stopped => "it was stopped from outside",
-            Self::LogLost => "its raft log ends before what it promised the leader",
+            Self::LogLost => "its raft log lacks entries that it had acknowledged to the leader",
             Self::WalCorrupt => "its write-ahead log is damaged",
             Self::BackendCorrupt => "its backend file is damaged",
             Self::RemovedFromCluster => "the cluster has removed it",
@@ -248,10 +248,10 @@ impl ExitCause {
             Self::InitialClusterMismatch => "its initial cluster does not match the member list",
             Self::DiskFull => "its disk is full",
             Self::OutOfMemory => "it ran out of memory",
-            Self::AddressInUse => "an address it listens on is taken",
+            Self::AddressInUse => "an address that it listens on is already in use",
             Self::BadConfiguration => "its flags are wrong, or it cannot read or write its files",
             Self::PeersUnreachable => "it could not reach its peers to join them",
-            Self::Unknown => "its last words tell no known cause",
+            Self::Unknown => "the end of its log shows no known cause",
         }
     }
 }

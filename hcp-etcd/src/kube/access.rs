@@ -52,7 +52,7 @@ impl schemars::JsonSchema for Access {
     fn json_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
         let ways = [Self::Auto, Self::Direct, Self::PortForward];
         schemars::json_schema!({
-            "description": "The way to the members of etcd.",
+            "description": "How the members of etcd are reached.",
             "type": "string",
             "enum": ways,
         })

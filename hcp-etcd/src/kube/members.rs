@@ -129,7 +129,7 @@ impl PodMembers {
                 .is_some_and(|pod| is_ready(&pod))
             {
                 let problem = format!(
-                    "its pod would not return before {other} is ready; repair that one first"
+                    "its pod would not return before {other} is ready; repair {other} first"
                 );
                 return Err(ControlError::stale(action, member.clone(), problem));
             }
@@ -163,8 +163,9 @@ impl PodMembers {
             })
         };
         if job.is_some_and(|job| !has_ended(&job)) {
-            let problem = "HyperShift's own job etcd-recovery repairs this cluster, so all members are left alone; wait for its end; \
-                           to leave repairs to hcp, install HyperShift with --enable-etcd-recovery=false";
+            let problem = "HyperShift's own job etcd-recovery repairs this cluster, so all members are left \
+                           alone; wait until the job has finished; to leave repairs to hcp, install HyperShift \
+                           with --enable-etcd-recovery=false";
             return Err(ControlError::busy(ControlAction::Inspect, member.clone(), problem));
         }
         let set = self.api::<StatefulSet>().get(ETCD).await.map_err(failed)?;
@@ -291,7 +292,7 @@ impl MemberControl for PodMembers {
         let claim = self.api::<PersistentVolumeClaim>().get_opt(&self.claim_name(member)).await;
         let claim = claim.map_err(|error| failure(ControlAction::Restart, member, &error))?;
         if claim.is_some_and(|it| it.metadata.deletion_timestamp.is_some()) {
-            let problem = "somebody has deleted its volume claim, so the data would end with the pod; \
+            let problem = "somebody has deleted its volume claim, so the data would be deleted with the pod; \
                            set the reclaim policy of the volume to Retain, then delete the pod";
             return Err(ControlError::new(ControlAction::Restart, member.clone(), problem));
         }
@@ -312,7 +313,8 @@ impl MemberControl for PodMembers {
         let claim = claims.get_opt(&name).await.map_err(failed)?;
         if let Some(claim) = &claim {
             if proof.data_id() != claim.metadata.uid.as_deref() {
-                let problem = "it has another volume claim by now; look again";
+                let problem =
+                    "its volume claim has been replaced meanwhile; check the status, and try again";
                 return Err(ControlError::stale(action, member.clone(), problem));
             }
             self.retain(claim, proof).await?;
@@ -387,8 +389,8 @@ fn obstacle(pod: &Pod, container: &str, now: Timestamp) -> Option<String> {
     {
         let node = pod.spec.as_ref().and_then(|spec| spec.node_name.as_deref()).unwrap_or_default();
         return Some(format!(
-            "its pod was deleted, and node {node} does not end it; if the node is dead, delete the Node, or taint it with \
-             node.kubernetes.io/out-of-service"
+            "its pod was deleted, and node {node} does not terminate the pod; if the node is dead, delete the \
+             Node, or taint it with node.kubernetes.io/out-of-service"
         ));
     }
     let status = pod.status.as_ref()?;

@@ -4,6 +4,9 @@ use std::fmt;
 
 use serde::Serialize;
 
+use crate::ManualPage;
+
+const OTHER_LAYOUTS: ManualPage = ManualPage("REPAIR-A-STATEFULSET");
 /// The way to change an immutable field.
 const RECREATE: &str = "delete the StatefulSet with `kubectl delete --cascade=orphan`, which keeps \
                         its pods and claims, and create it again";
@@ -70,9 +73,9 @@ impl fmt::Display for RepairObstacle {
                 "a pod without data would begin a new cluster; set --initial-cluster-state=existing, \
                  which members with data ignore",
             ),
-            Self::Script => f.write_str(
+            Self::Script => write!(f,
                 "a script or the image decides what a pod without data does; replace the member \
-                 as docs/REPAIR-A-STATEFULSET.md describes for other layouts",
+                 as {OTHER_LAYOUTS} describes for other layouts",
             ),
             // Without the flag, the healthy members would not find their logs.
             Self::Setting { name } if name == "--wal-dir" => f.write_str(
@@ -100,7 +103,7 @@ impl fmt::Display for RepairObstacle {
             Self::Operator { kind } => write!(
                 f,
                 "the operator of {kind} owns it, and two repairs would undo each other; name the hosted \
-                 cluster, or see the other layouts in docs/REPAIR-A-STATEFULSET.md"
+                 cluster, or see the other layouts in {OTHER_LAYOUTS}"
             ),
             Self::OrderedPods => write!(
                 f,
@@ -115,7 +118,7 @@ impl fmt::Display for RepairObstacle {
                  publishNotReadyAddresses",
             ),
             Self::OtherMembers => f.write_str(
-                "--initial-cluster does not name exactly its pods; correct it, or the replicas",
+                "--initial-cluster does not name exactly its pods; correct that flag, or the number of replicas",
             ),
             Self::NoNode => f.write_str("no ready node would take the new pod, so the member stays as it is; add or uncordon a node that its selectors, tolerations and anti-affinity allow"),
 Self::NoVolume => f.write_str("the new claim would get no volume, so the member stays as it is; create an empty PersistentVolume of its storage class, on a node that can take the pod"),

@@ -138,7 +138,12 @@ impl VolumeKeeper {
                 async { volumes.patch(&name, &PatchParams::default(), &Patch::Merge(patch)).await };
             match answer(format!("patch PersistentVolume {name}"), patching).await {
                 Ok(_) => {
-                    info!(volume = name, ?change, "volume changed");
+                    let what = match change {
+                        Change::Retain { .. } => "retained",
+                        Change::SetAside { .. } => "set aside",
+                        Change::RestorePolicy => "reclaim policy restored",
+                    };
+                    info!(volume = name, change = what, "volume changed");
                     listener(change.made_to(volume));
                 }
                 Err(error) => result = result.and(Err(error)),

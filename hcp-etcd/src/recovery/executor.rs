@@ -246,7 +246,10 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
             match Box::pin(self.act(&turn, &mut progress)).await {
                 Ok(acted) => turn.acted = acted,
                 Err(problem) => {
-                    warn!(error = &problem as &dyn std::error::Error, "a step did not work");
+                    warn!(
+                        error = &problem as &dyn std::error::Error,
+                        "a step of the repair has failed"
+                    );
                     // Other clusters must not wait for a replacement that cannot begin.
                     if !problem.is_waited_for()
                         && self

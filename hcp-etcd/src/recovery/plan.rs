@@ -200,7 +200,7 @@ impl fmt::Display for Step {
             Self::MoveLeader { to } => write!(f, "move leadership to {to}"),
             Self::Remove { id } => write!(f, "remove {id} from the member list"),
             Self::AddLearner => f.pad("add it as a learner"),
-            Self::StartFresh => f.pad("set its data aside, start it without"),
+            Self::StartFresh => f.pad("set its data aside, start it empty"),
             Self::CatchUp => f.pad("wait until it has caught up"),
             Self::Promote => f.pad("promote it to voter"),
             Self::Verify => f.pad("verify that all agree"),

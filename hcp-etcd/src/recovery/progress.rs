@@ -149,7 +149,7 @@ pub enum RecoveryError {
     #[error("nothing was changed")]
     Logbook(#[from] LogbookError),
     /// Somebody has forbidden all replicas to act.
-    #[error("hands off: {why}")]
+    #[error("repairs are suspended: {why}")]
     HandsOff {
         /// The reason given.
         why: String,
@@ -160,7 +160,7 @@ pub enum RecoveryError {
     )]
     TooManyReplacements,
     /// Another replica acts on this cluster.
-    #[error("replica {replica} acts until {until}")]
+    #[error("replica {replica} holds the repair lock until {until}")]
     AnotherActs {
         /// The other replica.
         replica: String,
@@ -220,8 +220,9 @@ impl fmt::Display for Outcome {
         match self {
             Self::Healthy(proof) => write!(
                 f,
-                "healthy: {} voters agree, {} replaced, {} restarted, in {:.1} s",
+                "healthy: {} {}, {} replaced, {} restarted, in {:.1} s",
                 proof.compared,
+                if proof.compared == 1 { "voter" } else { "voters agree" },
                 proof.replaced.len(),
                 proof.restarted.len(),
                 proof.took.as_secs_f64()

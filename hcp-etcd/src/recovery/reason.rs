@@ -5,6 +5,7 @@ use std::fmt;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use crate::counted::counted;
 use crate::diagnosis::{
     ClusterState, Diagnosis, Evidence, FailedCheck, LostHistory, MemberState, Stores,
 };
@@ -342,7 +343,7 @@ impl fmt::Display for Reason {
             }
             Self::MemberFailed { member, state } => write!(f, "{member} is {state}"),
             Self::Grace { member, state, until } => {
-                write!(f, "{member} is {state}; it has time until {}", whole_seconds(*until))
+                write!(f, "{member} is {state}; waiting for it until {}", whole_seconds(*until))
             }
             Self::QuorumWithout { member, healthy, voters, quorum } => write!(
                 f,
@@ -359,7 +360,7 @@ impl fmt::Display for Reason {
                  check the network from here to the others"
             ),
             Self::QuorumLost { since } => {
-                write!(f, "no linearizable read succeeds since {}", whole_seconds(*since))
+                write!(f, "no linearizable read has succeeded since {}", whole_seconds(*since))
             }
             Self::DataLostBeyondQuorum { intact, voters, quorum } => write!(
                 f,
@@ -378,9 +379,9 @@ impl fmt::Display for Reason {
                 whole_seconds(*since)
             ),
             Self::StoresDiffer => f.write_str(
-                "members hold different data, and no majority can be believed: stop all writers, keep every \
-                 data directory, find out which store is the good one; then stop the other members, and \
-                 accept the cluster as it is if the good ones are a quorum, or else restore",
+                "members hold different data, and no majority can be trusted: stop all writers, keep every data \
+                 directory, find out which store is the good one; then stop the other members, and accept the \
+                 cluster as it is if the good ones are a quorum, or else restore",
             ),
             Self::SeveralClusters => f.write_str(
                 "the members form several clusters that all accept writes: stop all writers, keep \
@@ -400,8 +401,8 @@ impl fmt::Display for Reason {
             ),
             Self::HoldsMore { member } => write!(
                 f,
-                "the data of {member} may hold something that the cluster lacks: find out what. If the \
-                 cluster can do without, accept the cluster as it is, or delete data that are set aside by hand"
+                "the data of {member} may hold something that the cluster lacks: inspect these data. If you do \
+                 not need them, accept the cluster as it is, or delete the set-aside data by hand"
             ),
             Self::NeverSeen { member } => write!(
                 f,
@@ -415,9 +416,9 @@ impl fmt::Display for Reason {
             ),
             Self::UndeclaredMember { member, id: Some(id) } => write!(
                 f,
-                "member {member} is not in the topology: declare it. Only if it is a leftover that no longer runs, \
-                 `etcdctl member remove {id}`, which takes a quorum: without one, start that member or the failed ones, \
-                 or restore all members from one snapshot"
+                "member {member} is not in the topology: add the member to the topology. Only if it is a \
+                 leftover that no longer runs, `etcdctl member remove {id}`, which takes a quorum: without one, \
+                 start that member or the failed ones, or restore all members from one snapshot"
             ),
             Self::UndeclaredMember { member, id: None } => write!(
                 f,
@@ -429,16 +430,17 @@ impl fmt::Display for Reason {
             }
             Self::FaultIsOurs { member, kind: None } => write!(
                 f,
-                "{member} cannot be seen from here, but others hear it. Either it hangs, as its log would tell, \
-                 or our network, URL, certificates or permissions are wrong: the member is left alone"
+                "{member} cannot be reached from here, but the other members are connected to it. Either it \
+                 hangs, which its log would show, or this program's network, URL, certificates or permissions \
+                 are wrong: the member is left alone"
             ),
             Self::NoWitness { member } => write!(
                 f,
-                "{member} runs and does not answer, and no other member tells whether it takes part: \
-                 look at its log, and restart it by hand if it hangs"
+                "{member} runs and does not answer, and no other member reports whether it is connected: look \
+                 at its log, and restart it by hand if it hangs"
             ),
             Self::NoSupervisor { member } => {
-                write!(f, "the supervisor tells nothing of {member}: check the supervisor")
+                write!(f, "the supervisor reports no state for {member}: check the supervisor")
             }
             Self::SupervisorMistaken { member } => write!(
                 f,
@@ -452,7 +454,7 @@ impl fmt::Display for Reason {
             ),
             Self::KeepsExiting { member, exits, cause } => write!(
                 f,
-                "{member} exited {exits} times ({cause}), and new data may not help: read its log"
+                "{member} exited {} ({cause}), and new data may not help: read its log", counted(exits, "time")
             ),
             Self::NotStarted { member } => {
                 write!(f, "{member} does not run: check its volume, and what its supervisor says")
@@ -463,12 +465,12 @@ impl fmt::Display for Reason {
             ),
             Self::AnotherJoins { member } => write!(f, "{member} is joining; one member at a time"),
             Self::MakesWay { member, other } => {
-                write!(f, "{member} cannot be started, and makes way for {other}")
+                write!(f, "{member} cannot be started, so {other} is repaired first")
             }
             Self::WouldCopyBadStore { member } => write!(
                 f,
-                "the store of {member} is bad, and a member that joins may get a copy of it: \
-                 replace {member} first"
+                "the store of {member} is corrupt, and a member that joins may get a copy of it: replace \
+                 {member} first"
             ),
             Self::VoterDisconnected { member } => write!(
                 f,
@@ -494,7 +496,7 @@ impl fmt::Display for Reason {
             ),
             Self::ReadsFail { member } => write!(
                 f,
-                "{member} tells its status, but linearizable reads fail: look at its disk and its log"
+                "{member} reports its status, but linearizable reads fail: look at its disk and its log"
             ),
             Self::CorruptionRepaired => f.write_str(
                 "alarm CORRUPT still forbids writes, although a member was replaced and all stores agree",
@@ -524,7 +526,7 @@ impl fmt::Display for Reason {
                 whole_seconds(*since)
             ),
             Self::NoSuchMember { member } => write!(f, "there is no member {member}"),
-            Self::IsLeader { member } => write!(f, "{member} leads: move leadership away first"),
+            Self::IsLeader { member } => write!(f, "{member} is the leader: move leadership to another member first"),
             Self::QuotaTooSmall => f.write_str(
                 "alarm NOSPACE stays, because the current values fill more than 90 % of the quota, \
                  or the quota is unknown: delete keys, or raise --quota-backend-bytes, and try again",

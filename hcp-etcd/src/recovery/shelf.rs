@@ -76,7 +76,7 @@ impl Shelf {
         self.latest = None;
         for (_, path) in self.files(cluster).unwrap_or_default() {
             if let Err(error) = std::fs::remove_file(&path) {
-                tracing::warn!(path = %path.display(), %error, "an unencrypted snapshot stays");
+                tracing::warn!(path = %path.display(), %error, "an unencrypted snapshot could not be deleted");
             }
         }
     }

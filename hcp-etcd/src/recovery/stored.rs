@@ -11,8 +11,11 @@ const FORMAT: u64 = 1;
 
 /// Parses stored JSON. `place` names it in errors.
 pub(crate) fn decode<T: DeserializeOwned>(json: &[u8], place: &str) -> Result<T, String> {
-    let damaged =
-        |error| format!("{place} is damaged ({error}); move it away, then patience begins anew");
+    let damaged = |error| {
+        format!(
+            "{place} is damaged ({error}); remove it, which restarts the waiting times for failed members"
+        )
+    };
     let stored: Value = serde_json::from_slice(json).map_err(damaged)?;
     if let Some(format) = stored["format"].as_u64().filter(|format| *format > FORMAT) {
         return Err(format!(

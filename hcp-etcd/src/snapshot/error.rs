@@ -77,7 +77,7 @@ pub enum SnapshotError {
         path: PathBuf,
     },
     /// Another writer has locked the same `.part` file.
-    #[error("{}: another writer is at work on this file", .path.display())]
+    #[error("{}: another process is writing this file", .path.display())]
     Busy {
         /// The `.part` file.
         path: PathBuf,
@@ -121,9 +121,9 @@ impl SnapshotError {
             Self::Io { .. } => "fix the file system or its permissions and try again",
             Self::NotAFile { .. } => "give the path of a file saved from a member",
             Self::NoTrailer { .. } => {
-                "if this is a copy of member/snap/db, or a gzip, zip or zstd file, import it \
-                 as a backup; otherwise it is cut or extended: fetch it again from \
-                 where it is stored or take a new snapshot from a healthy member"
+                "if this is a copy of member/snap/db, or a gzip, zip or zstd file, import it as a backup; \
+                 otherwise it is truncated or padded: fetch it again from where it is stored or take a new \
+                 snapshot from a healthy member"
             }
             _ if self.is_no_database() => {
                 "if this is a gzip, zip or zstd file, unpack it, or import it \
@@ -146,7 +146,7 @@ impl SnapshotError {
             Self::AlreadyExists { .. } => {
                 "choose another name, or move the existing file away first"
             }
-            Self::Busy { .. } => "wait for the other writer to end, or choose another name",
+            Self::Busy { .. } => "wait for the other writer to finish, or choose another name",
             Self::StreamBroken { .. } | Self::StreamCut { .. } => {
                 "take a new snapshot from a healthy member; nothing was kept of this one"
             }

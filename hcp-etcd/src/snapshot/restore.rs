@@ -13,6 +13,7 @@ use jiff::Timestamp;
 use super::restore_error::RestoreError;
 use super::restore_member::RestoreMember;
 use crate::clock::{Clock, SystemClock};
+use crate::counted::counted;
 use crate::quorum::quorum_size;
 use crate::topology::{EtcdUrl, MemberName, TopologyError, check_urls, refuse_duplicate_names};
 
@@ -523,8 +524,8 @@ impl Default for RestoreOptions {
 impl fmt::Display for Restored {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { snapshot, members, revision, old_data } = self;
-        let (count, keys) = (members.len(), snapshot.keys);
-        write!(f, "{count} members at revision {revision} in a new cluster, with {keys} keys")?;
+        let (count, keys) = (counted(members.len(), "member"), counted(snapshot.keys, "key"));
+        write!(f, "{count} at revision {revision} in a new cluster, with {keys}")?;
         for (index, path) in old_data.iter().enumerate() {
             let before = if index == 0 { "; old data: " } else { ", " };
             write!(f, "{before}{}", path.display())?;

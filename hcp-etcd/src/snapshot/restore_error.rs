@@ -64,7 +64,7 @@ pub enum RestoreError {
     },
     /// Another process is restoring the same member.
     #[error(
-        "another restore writes to {}, or two members have that directory; wait for its end, or give each member its own",
+        "another restore writes to {}, or two members have that directory; wait until that restore has finished, or give each member its own directory",
         .data_dir.display()
     )]
     Busy {
@@ -93,7 +93,7 @@ pub enum RestoreError {
         problem: String,
     },
     /// The operating system refused an operation.
-    #[error("cannot {operation} {}; repair that, and restore again before you start a member", .path.display())]
+    #[error("cannot {operation} {}; remove the cause, and restore again before you start a member", .path.display())]
     Io {
         /// The file or directory.
         path: PathBuf,

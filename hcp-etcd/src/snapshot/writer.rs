@@ -204,7 +204,7 @@ fn publish(part: &Path, target: &Path) -> Result<(), SnapshotError> {
         Err(_) if fs::symlink_metadata(target).is_ok() => {
             return Err(SnapshotError::AlreadyExists { path: target.to_owned() });
         }
-        Err(_) => fs::rename(part, target).map_err(fail("give it its name"))?,
+        Err(_) => fs::rename(part, target).map_err(fail("rename it to its final name"))?,
     }
     let directory = match target.parent() {
         Some(parent) if !parent.as_os_str().is_empty() => parent,

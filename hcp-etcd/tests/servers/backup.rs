@@ -463,7 +463,7 @@ async fn files_that_are_too_long_are_not_read_to_their_end() {
     let long = store.verify(&backup).await.unwrap_err().to_string();
     assert!(long.contains("has more than its"), "{long}");
     let long = store.list(PROD).await.unwrap_err().to_string();
-    assert!(long.contains("is no manifest"), "{long}");
+    assert!(long.contains("is not a valid manifest"), "{long}");
 }
 
 #[tokio::test]

@@ -65,7 +65,7 @@ hcp_core::rules! {
             /// The clusters.
             clusters: String,
         } = "dashboard-collision",
-            "{clusters} overwrite each other's dashboard", "render one of them under another name";
+            "{clusters} overwrite each other's dashboard", "render the dashboard of one cluster under another name";
         /// The cluster of a dashboard is gone.
         Orphan = "dashboard-orphan",
             "the cluster of this dashboard does not exist",

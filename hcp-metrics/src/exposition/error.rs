@@ -138,7 +138,7 @@ impl ErrorKind {
     #[must_use]
     pub const fn remedy(self) -> &'static str {
         match self {
-            Self::MissingEof => "the body was cut off: scrape again",
+            Self::MissingEof => "the body was truncated: scrape again",
             Self::LineTooLong | Self::HeldTooLong => {
                 "raise max_line_bytes if such lines are expected"
             }

@@ -36,7 +36,7 @@ pub enum FileError {
         cause: Box<CompileError>,
     },
     /// No list, or more than one, has the wanted name.
-    #[error("{matching} lists of rules match{}; name one of {names:?}", wanted.as_ref().map_or_else(String::new, |name| format!(" {name:?}")))]
+    #[error("{matching} lists of rules match{}; name one of these: {}", wanted.as_ref().map_or_else(String::new, |name| format!(" {name:?}")), Printable::new(&names.join(", ")))]
     Choice {
         /// The wanted name.
         wanted: Option<String>,

@@ -20,8 +20,8 @@
 //! | another path, a status other than 2xx, or no body | the response, unchanged |
 //! | another type or encoding, a malformed body, or too many kept bytes | the status 500 with the cause, which is also logged |
 //!
-//! Prometheus adds `job`, `instance` and other target labels after this filter. The layer logs a warning when it gets a rule
-//! that uses them; see [`FilterOptions::with_target_labels`]. It also warns once if nothing is kept, or if series collide.
+//! Prometheus adds `job`, `instance` and other target labels after this filter. The layer logs a warning if a rule
+//! uses a target label; see [`FilterOptions::with_target_labels`]. The layer also warns once if nothing is kept, or if series collide.
 //!
 //! The layer holds the kept samples of a response in memory, and never copies the whole response.
 //! It needs no particular runtime.

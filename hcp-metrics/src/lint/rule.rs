@@ -59,7 +59,7 @@ hcp_core::rules! {
         IgnoredField {
             /// The reason.
             reason: String,
-        } = "ignored-field", "this field has no effect {reason}", "remove it, or correct the rest of the rule";
+        } = "ignored-field", "this field has no effect {reason}", "remove the field, or correct the rest of the rule";
         /// No series can match the regex.
         NeverMatches {
             /// The reason.
@@ -114,12 +114,12 @@ hcp_core::rules! {
         Shadowed {
             /// The reason.
             reason: String,
-        } = "shadowed", "the rule has no effect, because {reason}", "remove it, or correct the earlier rules";
+        } = "shadowed", "the rule has no effect, because {reason}", "remove the rule, or correct the earlier rules";
         /// The rule keeps some series by name, but none of them reaches it.
         KeepsNothing {
             /// The reason.
             reason: String,
-        } = "keeps-nothing", "the rule drops every series, because {reason}", "correct it, or the earlier rules";
+        } = "keeps-nothing", "the rule drops every series, because {reason}", "correct this rule, or the earlier rules";
         /// The rule removes the metric name. Prometheus then refuses the whole scrape.
         DropsName = "drops-name",
             "the rule removes the label __name__, and Prometheus then refuses the whole scrape",
@@ -130,14 +130,14 @@ hcp_core::rules! {
             samples: u64,
         } = "unmatched",
             "the rule matches none of the {samples} samples in the payload",
-            "remove it if the component no longer has these metrics";
+            "remove the rule if the component no longer has these metrics";
         /// The rule matches something in the payload, but some of its alternatives match nothing.
         UnmatchedAlternative {
             /// The alternatives.
             alternatives: String,
         } = "unmatched-alternative",
             "these alternatives match nothing in the payload: {alternatives}",
-            "remove those that the component no longer has";
+            "remove the alternatives that the component no longer has";
         /// The rule drops every sample of some metric families in the payload.
         EmptiesFamily {
             /// The metric families.
@@ -167,7 +167,7 @@ hcp_core::rules! {
         Unquoted {
             /// The text that HyperShift uses.
             read: String,
-        } = "unquoted", "HyperShift reads this as \"{read}\"", "put it in quotes";
+        } = "unquoted", "HyperShift reads this as \"{read}\"", "put the value in quotes";
         /// A part of the regex looks like a pattern of the shell.
         ShellPattern {
             /// The part.

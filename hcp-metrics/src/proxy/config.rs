@@ -409,7 +409,9 @@ impl Target {
             remedy,
         };
         match (self.is_https(), &self.tls) {
-            (true, None) => return Err(tls("without", "add them, or write the URL with http")),
+            (true, None) => {
+                return Err(tls("without", "add TLS settings, or write the URL with http"));
+            }
             (false, Some(_)) => return Err(tls("with", "write the URL with https")),
             _ => {}
         }
@@ -420,11 +422,11 @@ impl Target {
         self.labels.iter().enumerate().try_for_each(|(at, (label, _))| {
             let remedy = match () {
                 () if label == "__name__" => {
-                    "remove it, because Prometheus uses it for the metric name"
+                    "remove the label, because Prometheus uses it for the metric name"
                 }
                 () if !NameScheme::Utf8.allows_label(label) => "use a valid name",
                 () if self.labels[..at].iter().any(|(other, _)| other == label) => {
-                    "add it only once"
+                    "add the label only once"
                 }
                 () => return Ok(()),
             };

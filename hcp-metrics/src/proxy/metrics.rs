@@ -41,6 +41,8 @@ pub struct ProxyMetrics {
     samples: Family<VerdictLabels, Counter>,
     malformed: Family<ComponentLabels, Counter>,
     collisions: Family<ComponentLabels, Counter>,
+    /// The samples without a check for collisions. This counter only limits the log, and is not registered.
+    unchecked: Family<ComponentLabels, Counter>,
     conflicts: Family<ComponentLabels, Counter>,
     duplicates: Family<ComponentLabels, Counter>,
     fallbacks: Family<ComponentLabels, Counter>,
@@ -105,6 +107,7 @@ impl Default for ProxyMetrics {
             samples: Family::default(),
             malformed: Family::default(),
             collisions: Family::default(),
+            unchecked: Family::default(),
             conflicts: Family::default(),
             duplicates: Family::default(),
             fallbacks: Family::default(),
@@ -193,9 +196,13 @@ impl ProxyMetrics {
         }
         self.malformed.get_or_create(&of(component)).inc_by(counts.lines_skipped);
         self.received.get_or_create(&of(component)).inc_by(counts.bytes_in);
-        let earlier = self.collisions.get_or_create(&of(component)).inc_by(counts.collisions);
-        // The log names the metrics whenever the total has doubled, and not in each scrape.
-        let is_due = earlier == 0 || (earlier + counts.collisions).ilog2() > earlier.ilog2();
+        // The log has a warning whenever a total has doubled, and not in each scrape.
+        let doubles = |total: &Family<ComponentLabels, Counter>, more: u64| {
+            let earlier = total.get_or_create(&of(component)).inc_by(more);
+            (earlier + more).checked_ilog2() > earlier.checked_ilog2()
+        };
+        let is_due = doubles(&self.collisions, counts.collisions)
+            || doubles(&self.unchecked, counts.collisions_unchecked);
         if is_due && let Some(warning) = counts.collision_warning() {
             tracing::warn!(component, "{warning}");
         }

@@ -49,7 +49,7 @@ pub enum TlsError {
     /// The program has not installed a crypto provider.
     #[error(
         "rustls has no crypto provider; install one when your program starts, for example with \
-         `rustls::crypto::ring::default_provider().install_default()`, or build the configuration yourself"
+         `CryptoProvider::install_default`, or build the configuration yourself"
     )]
     NoCryptoProvider,
     /// rustls does not support the certificate or the key.
@@ -105,7 +105,10 @@ impl Pem {
             return Ok(certificates);
         }
         Err(if PrivateKeyDer::from_pem_slice(&self.text).is_ok() {
-            self.error("holds a private key and no certificate", "swap the two back")
+            self.error(
+                "holds a private key and no certificate",
+                "the certificate and the key may be swapped; check both paths",
+            )
         } else {
             self.error("holds no certificate", "give PEM with BEGIN CERTIFICATE lines")
         })
@@ -124,7 +127,10 @@ impl Pem {
     pub(super) fn key(&self) -> Result<PrivateKeyDer<'static>, TlsError> {
         PrivateKeyDer::from_pem_slice(&self.text).map_err(|_| {
             if CertificateDer::from_pem_slice(&self.text).is_ok() {
-                self.error("holds a certificate and no private key", "swap the two back")
+                self.error(
+                    "holds a certificate and no private key",
+                    "the certificate and the key may be swapped; check both paths",
+                )
             } else {
                 let remedy = "give an unencrypted PKCS#8, PKCS#1 or SEC1 key in PEM";
                 self.error("holds no private key", remedy)

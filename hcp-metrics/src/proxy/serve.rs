@@ -115,7 +115,7 @@ async fn connection(
         }
     };
     if let Err(error) = requests(stream, service, &limits, &shutdown).await {
-        tracing::debug!(%peer, %error, "connection broken off");
+        tracing::debug!(%peer, %error, "a scraper's connection has failed");
     }
 }
 

@@ -174,8 +174,14 @@ impl TenantProxy {
             (false, ..) => refuse("method", StatusCode::METHOD_NOT_ALLOWED, "use GET"),
             (_, "/healthz", _) => plain(StatusCode::OK, "ok"),
             (_, "/targets", Some(host)) => state.discovery(host),
-            (_, "/targets", None) => refuse("path", StatusCode::BAD_REQUEST, "send a header Host"),
-            _ => refuse("component", StatusCode::NOT_FOUND, "unknown target; /targets lists all"),
+            (_, "/targets", None) => {
+                refuse("path", StatusCode::BAD_REQUEST, "the request has no Host header; send one")
+            }
+            _ => refuse(
+                "component",
+                StatusCode::NOT_FOUND,
+                "unknown target; /targets lists all targets",
+            ),
         }
     }
 }

@@ -204,7 +204,7 @@ impl Reader {
     fn text(&mut self, value: &Value, path: &JsonPath) -> Option<String> {
         let text = as_go_reads(value);
         if text.is_none() && !value.is_null() {
-            self.wrong_type(path, value, "a text", "put it in quotes");
+            self.wrong_type(path, value, "a text", "put the value in quotes");
         }
         text
     }
@@ -267,7 +267,7 @@ impl Reader {
 fn type_name(value: &Value) -> &'static str {
     match value {
         Value::Null => "nothing",
-        Value::Bool(_) => "a truth value",
+        Value::Bool(_) => "a boolean",
         Value::Number(_) => "a number",
         Value::String(_) => "a text",
         Value::Array(_) => "a list",

@@ -9,7 +9,7 @@ use crate::sets::Component;
 #[non_exhaustive]
 pub enum UsageError {
     /// Queries could need any series.
-    #[error("{}no set is safe for these queries; correct them, or allow a guess from their words", lines(.0))]
+    #[error("{}no set is safe for these queries; correct them, or allow guessing the metric names from their text", lines(.0))]
     NotUnderstood(Vec<NotUnderstood>),
     /// There is no payload.
     #[error("there is no payload; give the output of /metrics for each component")]

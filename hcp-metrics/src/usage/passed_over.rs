@@ -37,7 +37,7 @@ impl fmt::Display for PassReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::RuleTest => "it is a test for promtool",
-            Self::OtherSource => "it does not ask Prometheus",
+            Self::OtherSource => "it does not query Prometheus",
             Self::OtherFormat => "the text is neither YAML nor JSON",
             Self::NoQuery => "no query was found",
             Self::OtherLines => "some lines of the log are not queries, first",
@@ -53,6 +53,6 @@ pub(super) fn write(f: &mut fmt::Formatter<'_>, all: &[PassedOver]) -> fmt::Resu
     }
     places.into_iter().try_for_each(|(reason, mut places)| {
         places.dedup();
-        writeln!(f, "passed over, because {reason}: {}", places.join("; "))
+        writeln!(f, "skipped, because {reason}: {}", places.join("; "))
     })
 }

@@ -47,7 +47,7 @@ impl Usage {
                     }
                 }
                 Line::Damaged => {
-                    let cause = "the line is not whole JSON; remove it, or copy the log again";
+                    let cause = "the line is not complete JSON; remove it, or copy the log again";
                     let obstacle = Obstacle::Syntax(cause.to_owned());
                     self.queries.push(Query::new(user("?"), "", Err(obstacle)));
                 }

@@ -62,7 +62,7 @@ impl fmt::Display for Undecided {
                 Printable::new(label)
             ),
             Doubt::OtherComponent => f.write_str(
-                "harms it if this component has it, too; give the label job of the target",
+                "affects the metric if this component exposes it, too; give the label job of the target",
             ),
             Doubt::NotFollowed => f.write_str("cannot be checked for series that appear later"),
         }

@@ -159,7 +159,7 @@ impl Document {
         let fields: &'static [Field] = match self.kind() {
             (_, kind) if is_tuning != (self.key == "tuning") => {
                 let other = if is_tuning { "spec.tuningConfig" } else { "spec.config" };
-                let cause = format!("HyperShift takes no {kind:?} here; refer to it in {other}");
+                let cause = format!("HyperShift accepts no {kind:?} here; refer to it in {other}");
                 return Err(self.error(self.line + 1, cause));
             }
             ("machineconfiguration.openshift.io/v1", "MachineConfig") => {
@@ -201,7 +201,7 @@ impl Document {
             ("tuned.openshift.io/v1", "Tuned") => fields::TUNED,
             ("performance.openshift.io/v2", "PerformanceProfile") => fields::PERFORMANCE_PROFILE,
             (version, kind) => {
-                let cause = format!("HyperShift takes no {kind:?} of {version:?}; remove it");
+                let cause = format!("HyperShift accepts no {kind:?} of {version:?}; remove it");
                 return Err(self.error(self.line + 1, cause));
             }
         };

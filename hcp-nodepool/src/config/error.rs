@@ -60,7 +60,7 @@ pub enum ConfigError {
         cause: String,
     },
     /// One of two states lacks the hosted cluster or its SSH key, so that their changes are unknown.
-    #[error("{object} is in one of the two states only; add it to the other one")]
+    #[error("{object} is only in the old or only in the new objects; add it to both")]
     OneSided {
         /// The kind and the name.
         object: String,

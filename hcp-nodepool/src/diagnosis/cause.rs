@@ -171,7 +171,7 @@ impl Rule for Cause {
         Cow::Borrowed(match self {
             Self::Refused { .. } => "correct the NodePool, or the object that the message names",
             Self::Paused { .. } => {
-                "find out who needs the pause; a move, restore or recovery ends its own, so let it finish"
+                "find out who needs the pause; a move, restore or recovery ends its own pause, so let that run finish"
             }
             Self::HeldByRestore => {
                 "when the restore has ended, restart the kubelet, and run `hcpctl remedy release-machines` for the cluster"
@@ -194,7 +194,7 @@ impl Rule for Cause {
                 "remove the cause, and delete the machine to get a new one"
             }
             Self::Ignition => {
-                "read the console log of the instance; check DNS, proxy and firewall on its way to the ignition endpoint"
+                "read the console log of the instance; check DNS, proxy and firewall between the instance and the ignition endpoint"
             }
             Self::NotJoined => {
                 "read the console log of the instance; look for pending certificate signing requests in the hosted cluster"
@@ -204,7 +204,7 @@ impl Rule for Cause {
                 "check the controller that owns the hook; removing the annotation skips its work"
             }
             Self::Budget { .. } => {
-                "run more ready replicas of the pod, or correct its budget; after a nodeDrainTimeout, the pod ends with its node"
+                "run more ready replicas of the pod, or correct its budget; after a nodeDrainTimeout, the pod is terminated with its node"
             }
             Self::PodTerminating { .. } => {
                 "look at the pod's finalizers and grace period; if its node is dead, switch it off, and delete the pod with --force"
@@ -245,7 +245,7 @@ impl fmt::Display for Cause {
             Self::Refused { message } => format!("HyperShift has stopped: {message}"),
             Self::Paused { by } => format!("paused by {by}"),
             Self::NotStarted => "HyperShift has not begun to roll out the spec".to_owned(),
-            Self::ClusterApiBehind { object } => format!("Cluster API has not dealt with {object}"),
+            Self::ClusterApiBehind { object } => format!("Cluster API has not reconciled {object}"),
             Self::CannotCreate { set, message } => {
                 format!("MachineSet {set} cannot create a machine: {message}")
             }
@@ -267,7 +267,7 @@ impl fmt::Display for Cause {
                 format!("the drain waits for pod {pod}{}", Step::Blocked(budgets.clone()))
             }
             Self::PodTerminating { pod, finalizers } => {
-                format!("pod {pod} has not ended{}", listed("finalizers", finalizers))
+                format!("pod {pod} has not terminated{}", listed("finalizers", finalizers))
             }
             Self::PodCompleting { pod } => format!("the drain waits for pod {pod} to complete"),
             Self::PodReturns { pod } => {
@@ -277,7 +277,7 @@ impl fmt::Display for Cause {
             Self::Volumes { volumes, message } => {
                 format!("volumes are still attached: {message}{}", listed("volumes", volumes))
             }
-            Self::Termination { message } => format!("the deletion has not ended: {message}"),
+            Self::Termination { message } => format!("the deletion has not finished: {message}"),
             Self::Updating => "the node is being updated in place".to_owned(),
             Self::UpdateFailed { message } => format!("the update in place has failed: {message}"),
             Self::Unexplained { message } => format!("the pool reports: {message}"),

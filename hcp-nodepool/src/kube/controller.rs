@@ -473,7 +473,7 @@ impl Controller {
             })?,
             (None, None) if pool.spec.auto_scaling.is_some() => {
                 return Err(ControllerError::Refused(format!(
-                    "NodePool {} scales itself, and nobody says to how many nodes; set the annotation {REPLICAS}, or spec.replicas",
+                    "NodePool {} is autoscaled, so its number of nodes is unknown; set the annotation {REPLICAS}, or spec.replicas",
                     pool.name_any()
                 )));
             }
@@ -530,7 +530,7 @@ impl Controller {
                     let mut possible = machine.possible_nodes.iter();
                     if let Some(node) = possible.find(|node| !nodes.is_lost(node, now)) {
                         return Err(ControllerError::Refused(format!(
-                            "no record says on which node machine {name} runs, and it may be {node}; set `status.nodeRef` of the machine, or delete the Node if its computer is gone"
+                            "no record says on which node machine {name} runs, and it may be {node}; set `status.nodeRef` of the machine, or delete the Node if its instance is gone"
                         )));
                     }
                     // The machine has not joined the cluster, so it has no pods.

@@ -69,7 +69,7 @@ fn unwritten(pool: &NodePool, revision: &str) -> Option<String> {
         wanted.to_string().split('-').next() != Some(&written.to_string())
     });
     (!waits || is_other).then(|| {
-        "the MachineDeployment is not written; a name in spec.nodeLabels may be too long".to_owned()
+        "HyperShift has not updated the MachineDeployment; a name in spec.nodeLabels may be too long".to_owned()
     })
 }
 

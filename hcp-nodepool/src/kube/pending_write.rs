@@ -48,7 +48,7 @@ impl PendingWrite {
             Self::WithdrawUpdate { node, patch } => {
                 let nodes = Api::<KubeNode>::all(hosted.clone());
                 unless_gone(nodes.patch(node, &parameters, &Patch::Merge(patch)).await)
-                    .map_err(ControllerError::api(format!("take back the update of node {node}")))
+                    .map_err(ControllerError::api(format!("cancel the update of node {node}")))
             }
         }
     }

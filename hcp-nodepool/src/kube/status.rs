@@ -81,7 +81,11 @@ pub(super) fn pending(
         Condition::new(PENDING, if waits { ConditionStatus::True } else { ConditionStatus::False });
     pending.reason = Some("Counted".to_owned());
     let surplus = if shrinks { format!(", {} exist", observed.replicas) } else { String::new() };
-    pending.message = Some(format!("{good} good nodes run {}{surplus}", observed.revision));
+    pending.message = Some(format!(
+        "{good} good {} {}{surplus}",
+        if good == 1 { "node runs" } else { "nodes run" },
+        observed.revision
+    ));
     let same = find(before, PENDING)
         .filter(|it| (it.status, &it.message) == (pending.status, &pending.message));
     let since = same.and_then(Condition::since).unwrap_or(now);

@@ -146,7 +146,7 @@ fn check_comparable(
     if old.annotations().get(REPLICAS).is_some_and(|it| it != "0")
         && !new.annotations().contains_key(REPLICAS)
     {
-        let problem = "without this annotation, nobody looks after the machines; set it to 0 first";
+        let problem = "without this annotation, no controller manages the machines; set the annotation to 0 first";
         return Err(StrategyError::new(new, REPLICAS, &problem).into());
     }
     let is_refused = |pool: &NodePool| {
@@ -204,7 +204,7 @@ fn compare(mut gone: Vec<Object>, mut come: Vec<Object>, update: Update) -> Vec<
             continue;
         };
         if other.has_moved(object) {
-            let what = format!("{} is generated anew, because it is now", other.key);
+            let what = format!("{} is regenerated, because it is now", other.key);
             add(what, &other, JsonPath::root(), Reach::Config);
         }
         let place = if other.place.is_empty() { object } else { &other };

@@ -88,7 +88,11 @@ impl fmt::Display for Preview {
         let pool = Printable::new(&pool);
         match (self.nodes, self.wanted) {
             (Some(now), Some(then)) if self.effect() == Effect::Scales && now != then => {
-                write!(f, "{verb} {pool} from {now} to {then} nodes: ")?;
+                write!(
+                    f,
+                    "{verb} {pool} from {now} to {then} node{}: ",
+                    if then == 1 { "" } else { "s" }
+                )?;
             }
             (Some(1), _) => write!(f, "{verb} 1 node of {pool}{how}: ")?,
             (Some(nodes), _) => write!(f, "{verb} {nodes} nodes of {pool}{how}: ")?,
@@ -105,6 +109,7 @@ impl fmt::Display for Preview {
         let scales = (Effect::Unknown..=Effect::Deletes).contains(&self.effect())
             && self.changes.iter().any(|it| it.effect == Effect::Scales);
         match self.wanted.filter(|_| scales) {
+            Some(1) => f.write_str("; also scales to 1 node"),
             Some(wanted) => write!(f, "; also scales to {wanted} nodes"),
             None if scales => f.write_str("; also scales"),
             None => Ok(()),

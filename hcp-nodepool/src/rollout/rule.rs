@@ -249,8 +249,8 @@ impl Rule for RolloutRule {
 
     fn remedy(&self) -> Cow<'static, str> {
         match self {
-            Self::Paused { .. } => "the rollout resumes when this ends",
-            Self::WindowClosed { .. } => "wait, or change the windows",
+            Self::Paused { .. } => "the rollout resumes when the pause ends",
+            Self::WindowClosed { .. } => "wait, or change the maintenance windows",
             Self::NotReady { revision, .. } if revision == NEW => {
                 "repair and update the node, or call the rollout off"
             }
@@ -259,14 +259,14 @@ impl Rule for RolloutRule {
             }
             Self::DrainBlocked { ends: Some(end), .. } => {
                 return format!(
-                    "repair the unready replicas of these pods first; if there are none, run more replicas, correct their PodDisruptionBudgets, or follow a quoted denial; those that are left at {end:.0} end with the node, so save what they need"
+                    "repair the unready replicas of these pods first; if there are none, run more replicas, correct their PodDisruptionBudgets, or follow a quoted denial; pods that are left at {end:.0} are terminated with the node, so save their data"
                 )
                 .into();
             }
             Self::DrainBlocked { ends: None, .. } => {
                 "repair the unready replicas of these pods first; if there are none, run more replicas, correct their PodDisruptionBudgets, follow a quoted denial, or set a drain timeout (`nodeDrainTimeout`, `with_drain_timeout`), for which 0 means no limit"
             }
-            Self::DrainSlow { .. } => "look at the pods that do not end; if their node is dead, switch it off, and delete them with --force",
+            Self::DrainSlow { .. } => "look at the pods that do not terminate; if their node is dead, switch it off, and delete them with --force",
             Self::DrainTimedOut { .. } => "check that these pods run elsewhere",
             Self::Cordoned { .. } => "uncordon the node, or delete its machine",
             Self::TooManyBroken { .. } => {
@@ -276,20 +276,20 @@ impl Rule for RolloutRule {
             Self::NotAccepted { .. } => "if this lasts, correct the NodePool, or read the log of the HyperShift operator",
             Self::NoProgress { .. } => "check that Cluster API runs; if new machines fail one after the other, set the earlier release and configuration again",
             Self::DrainLimit { .. } => "wait, or raise the limits on drains; the drain of a paused pool counts until you uncordon its node",
-            Self::WaitsFor { state: FOR_A_PERSON, .. } => "delete its machine when it may go, or set `update: {rolling: {maxSurge: 0, maxUnavailable: 1}}` in the annotation hcp-nodepool/strategy",
+            Self::WaitsFor { state: FOR_A_PERSON, .. } => "delete its machine when the node may be replaced, or set `update: {rolling: {maxSurge: 0, maxUnavailable: 1}}` in the annotation hcp-nodepool/strategy",
             Self::NoDaemon { .. } => "choose the update `rolling`, or run a daemon that reports in the node's annotation machineconfiguration.openshift.io/state; HyperShift starts none for this pool",
             Self::AutoscalerMayDrain => "set spec.autoScaling.min to spec.autoScaling.max until the rollout has finished",
             Self::WaitsFor { .. } => "look at the machine if this takes long",
             Self::ControlPlane { .. } => "if this lasts, bring that node back into service",
-            Self::PodsProtected { .. } => "save their data, and delete them",
-            Self::PodsStay { .. } => "expect their downtime if the node reboots",
-            Self::VolumesAttached { .. } => "if their pods do not start elsewhere, check the storage driver",
+            Self::PodsProtected { .. } => "save the data of these pods, and delete the pods",
+            Self::PodsStay { .. } => "expect downtime of these pods if the node reboots",
+            Self::VolumesAttached { .. } => "if the pods of these volumes do not start elsewhere, check the storage driver",
             Self::UpdateRepeated { .. } => "if the first update is still running, raise `with_repeat_after`",
             Self::OtherReplica => "wait; the lock of a killed replica expires after 30 seconds",
             Self::WorkloadDegraded { .. } => "if this lasts, repair these pods; do not loosen the budget, which protects the others",
             Self::DrainHopeless { .. } => "add a node for these pods; or accept their downtime, and leave them on the node with `with_spared_pods`",
             Self::DrainPostponed { .. } => "remove that cause: repair or move these pods, or correct their PodDisruptionBudget; other nodes go first",
-            Self::WorkloadDown { is_awaited: true, .. } => "if this lasts, repair the workload, or exempt it with `with_exempt_pods`; no further node goes until then",
+            Self::WorkloadDown { is_awaited: true, .. } => "if this lasts, repair the workload, or exempt it with `with_exempt_pods`; no further node is drained until then",
             Self::WorkloadDown { .. } => "check the workload; the rollout does not wait for it, because it has no PodDisruptionBudget",
             Self::WorkloadUnchecked { .. } => "check the workload; for Deployments, StatefulSets and ReplicaSets, the permission `get` lets the rollout check this itself",
             Self::GateClosed { .. } => "remove that cause; the rollout resumes by itself",
@@ -334,7 +334,7 @@ impl fmt::Display for RolloutRule {
                 write!(f, "{node} still has volumes, and waits until {until:.0}: {}", few(volumes))
             }
             Self::UpdateRepeated { node } => {
-                write!(f, "{node} shows no sign of its update, and is returned again")
+                write!(f, "{node} shows no sign of its update, so the update is requested again")
             }
             Self::OtherReplica => f.write_str("another replica takes this step"),
             Self::WorkloadDegraded { budget, pods } => {

@@ -44,12 +44,12 @@ fn strategy() -> Schema {
         "type": "object",
         "properties": {
             "update": update(),
-            "soak": duration("The time for which a node must be ready before the next one goes."),
+            "soak": duration("The time for which a node must be ready before the next node is drained."),
             "deadline": duration("The time in which a node must be ready. The default is 30m."),
             "repairAfter": optional(duration("The time after which a dead node is replaced.")),
             "maxUnhealthy": optional(amount().into()),
             "maxDrains": optional(count("The number of drains at the same time.")),
-            "maxDrainsPerZone": optional(count("The same for each zone.")),
+            "maxDrainsPerZone": optional(count("The number of drains at the same time in each zone.")),
             "windows": { "type": "array", "items": window() },
         },
     })

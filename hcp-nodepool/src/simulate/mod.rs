@@ -83,6 +83,35 @@ pub enum Event {
     Clock(SignedDuration),
 }
 
+impl fmt::Display for Event {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Revision(revision) => write!(f, "the pool gets revision {revision}"),
+            Self::Replicas(nodes) => write!(f, "the pool is scaled to {nodes}"),
+            Self::Update(_) => f.write_str("the update strategy changes"),
+            Self::Marked(machine) => write!(f, "machine {machine} is marked to go first"),
+            Self::Paused(true) => f.write_str("the pool is paused"),
+            Self::Paused(false) => f.write_str("the pool is unpaused"),
+            Self::Bad(revision) if revision.is_empty() => f.write_str("all revisions work again"),
+            Self::Bad(revision) => write!(f, "nodes with revision {revision} do not start"),
+            Self::PodsBlocked(true) => f.write_str("no budget allows an eviction"),
+            Self::PodsBlocked(false) => f.write_str("budgets allow evictions again"),
+            Self::DrainTimeout(timeout) => write!(f, "the drain timeout is set to {timeout:#}"),
+            Self::Fails(node) => write!(f, "node {node} stops responding"),
+            Self::Full(node) => write!(f, "the disk of node {node} is full"),
+            Self::Recover => f.write_str("all failed nodes recover"),
+            Self::Deleted(machine) => write!(f, "somebody deletes machine {machine}"),
+            Self::Cordoned(node) => write!(f, "somebody cordons node {node}"),
+            Self::Uncordoned => f.write_str("somebody removes the manual cordons"),
+            Self::Killed(writes) => write!(f, "writes until the controller is killed: {writes}"),
+            Self::Stale(minutes) => write!(f, "the controller's cache is {minutes} min old"),
+            Self::Clock(offset) => {
+                write!(f, "the controller's clock is off by {} s", offset.as_secs())
+            }
+        }
+    }
+}
+
 /// The course of a simulated rollout, with an entry for each minute.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]

@@ -174,7 +174,7 @@ impl World {
             }
         }
         self.changed = true;
-        self.notes.push(format!("* {event:?}"));
+        self.notes.push(format!("* {event}"));
     }
 
     /// Lets a minute pass. If something has changed, or if the last plan asked for it, the controller plans and acts.

@@ -24,7 +24,7 @@ hcp_core::rules! {
             pool: String,
         } = "profile-same-name",
             "pool {pool} defines another profile with the name {profile}",
-            "rename one of them";
+            "rename one of the two profiles";
         /// Neither the pool's `Tuned`s nor OpenShift define the profile.
         Undefined {
             /// The name.
@@ -52,6 +52,6 @@ hcp_core::rules! {
         /// A pool may have one `KubeletConfig` or `PerformanceProfile`.
         SeveralKubeletConfigs = "several-kubelet-configs",
             "the pool has more than one KubeletConfig or PerformanceProfile, and HyperShift stops all its updates",
-            "merge them into one";
+            "merge them into one KubeletConfig or PerformanceProfile";
     }
 }

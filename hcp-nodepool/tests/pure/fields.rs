@@ -121,7 +121,7 @@ fn right_manifests_have_no_finding() {
 fn a_config_map_counts_if_a_pool_names_it_or_if_it_has_a_known_kind() {
     let pool = "{kind: NodePool, spec: {config: [{name: a}]}}";
     for (key, text, cause) in [
-        ("config", "{apiVersion: v1, kind: Pod}", "HyperShift takes no \"Pod\""),
+        ("config", "{apiVersion: v1, kind: Pod}", "HyperShift accepts no \"Pod\""),
         ("config", "etcd: [", "manifest-refused"),
         ("config.yaml", &manifest("MachineConfig", ""), "data.config has no text"),
     ] {

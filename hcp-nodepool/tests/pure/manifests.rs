@@ -48,7 +48,7 @@ fn an_error_names_the_config_map_the_document_and_the_line() {
         ("kind: [", "document 1, line 1: "),
         (
             &format!("{good}---\n\nkind: Pod\napiVersion: v1\n"),
-            "document 2, line 5: HyperShift takes no \"Pod\" of \"v1\"; remove it",
+            "document 2, line 5: HyperShift accepts no \"Pod\" of \"v1\"; remove it",
         ),
         (
             &format!("{good}--- b\n"),
@@ -65,7 +65,7 @@ fn an_error_names_the_config_map_the_document_and_the_line() {
         ),
         (
             &tuned("a", "a", "", ""),
-            "document 1, line 1: HyperShift takes no \"Tuned\" here; refer to it in spec.tuningConfig",
+            "document 1, line 1: HyperShift accepts no \"Tuned\" here; refer to it in spec.tuningConfig",
         ),
     ];
     for (text, expected) in cases {
@@ -179,7 +179,7 @@ fn pools_of_one_cluster_share_the_names_of_profiles() {
     assert!(found[0].findings.is_empty() && found[1].findings.is_empty(), "{found:?}");
     assert_eq!(
         found[2].findings[0].to_string(),
-        "warning profile-same-name: spec.tuningConfig[0]: pool one defines another profile with the name a; rename one of them"
+        "warning profile-same-name: spec.tuningConfig[0]: pool one defines another profile with the name a; rename one of the two profiles"
     );
     items[2]["spec"]["clusterName"] = "stage".into();
     assert!(check_tuning(&manifests(&items)).unwrap()[2].findings.is_empty());
@@ -208,7 +208,7 @@ fn a_performance_profile_counts_as_a_kubelet_config() {
     after[2] = map("q", "tuning", performance);
     assert_eq!(
         preview(&manifests(&before), &manifests(&after)).unwrap()[0].to_string(),
-        "rolls 2 nodes of workers: PerformanceProfile p is generated anew, because it is now in ConfigMap q"
+        "rolls 2 nodes of workers: PerformanceProfile p is regenerated, because it is now in ConfigMap q"
     );
 }
 
@@ -262,7 +262,7 @@ fn a_removed_pool_loses_its_nodes_and_a_cluster_must_be_in_both_states() {
     });
     assert_eq!(
         preview(&before, &manifests(&[workers, cluster])).unwrap_err().to_string(),
-        "HostedCluster clusters/prod is in one of the two states only; add it to the other one"
+        "HostedCluster clusters/prod is only in the old or only in the new objects; add it to both"
     );
 }
 
@@ -374,9 +374,16 @@ fn a_new_ssh_key_rolls_and_machines_cannot_be_left_alone() {
     let rolled = preview(&today, &state("Yg==", json!({}))).unwrap()[0].to_string();
     assert_eq!(rolled, "rolls 2 nodes of workers: SSH key changed in Secret ssh");
     let without = manifests(&[cluster.clone(), pool("workers", &json!({}))]);
-    assert!(preview(&without, &today).unwrap_err().to_string().starts_with("Secret ssh is in one"));
+    assert!(
+        preview(&without, &today)
+            .unwrap_err()
+            .to_string()
+            .starts_with("Secret ssh is only in the old")
+    );
     let own = state("YQ==", json!({ "hcp-nodepool/replicas": "2" }));
-    assert!(preview(&own, &today).unwrap_err().to_string().contains("set it to 0 first"));
+    assert!(
+        preview(&own, &today).unwrap_err().to_string().contains("set the annotation to 0 first")
+    );
 }
 
 #[test]

@@ -400,7 +400,7 @@ fn a_rollout_that_waits_says_for_which_node() {
     let waits = plan(&Strategy::new(Update::OnDelete), 1, vec![node("a", "old", true)]);
     assert_eq!(
         waits.findings[0].to_string(),
-        "notice waits-for: a stays until a person deletes it; delete its machine when it may go, or set `update: {rolling: {maxSurge: 0, maxUnavailable: 1}}` in the annotation hcp-nodepool/strategy"
+        "notice waits-for: a stays until a person deletes it; delete its machine when the node may be replaced, or set `update: {rolling: {maxSurge: 0, maxUnavailable: 1}}` in the annotation hcp-nodepool/strategy"
     );
 }
 
@@ -424,7 +424,9 @@ fn a_person_learns_of_a_blocked_drain_before_its_pods_end() {
     let in_time = after(2, &one, Some(4));
     assert!(in_time.starts_with("warning drain-blocked: "), "{in_time}");
     assert!(
-        in_time.contains("left at 2026-03-02T10:02:00Z end with the node, so save what they need"),
+        in_time.contains(
+            "left at 2026-03-02T10:02:00Z are terminated with the node, so save their data"
+        ),
         "{in_time}"
     );
     assert!(after(0, &two, None).starts_with("warning drain-blocked: "));

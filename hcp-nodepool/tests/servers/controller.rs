@@ -881,7 +881,7 @@ async fn nobody_guesses_the_number_of_nodes() -> Result {
     let controller =
         Controller::new(client.clone(), client.clone(), "clusters", pool.name, NoMachines);
     let refused = controller.reconcile(pool.name, now()).await.expect_err("a refusal").to_string();
-    assert!(refused.contains("own scales itself"), "{refused}");
+    assert!(refused.contains("own is autoscaled"), "{refused}");
     Ok(())
 }
 

@@ -83,7 +83,7 @@ impl Endpoint {
                 Some(carried) = connections.next() => {
                     // The client notices a broken connection itself, and opens another one.
                     if let Err(error) = carried {
-                        tracing::debug!(target: LOG_TARGET, error = causes(&*error), "a port-forward has broken off");
+                        tracing::debug!(target: LOG_TARGET, error = causes(&*error), "a port-forward has failed");
                     }
                 }
             }

@@ -164,8 +164,8 @@ impl Namespace {
 impl fmt::Display for Omission {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::MadeByOwner => "its owner makes it again",
-            Self::MadeByCluster => "the cluster makes it again",
+            Self::MadeByOwner => "its owner recreates it",
+            Self::MadeByCluster => "the cluster recreates it",
             Self::Past => "it only records the past",
         })
     }

@@ -96,14 +96,14 @@ impl fmt::Display for CleanUp {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Location { target, namespace } = &self.connections.location;
         let Some(notices) = &self.notices else {
-            return write!(f, "the source has nothing of {target}");
+            return write!(f, "the source has no objects of {target}");
         };
         writeln!(f, "remove the old copy of {target} from the source")?;
         Steps::of(STEPS, 0).fmt(f)?;
         notices.iter().try_for_each(|notice| writeln!(f, "{notice}"))?;
         write!(
             f,
-            "Namespace {namespace} goes with the old etcd, which may have writes that the destination \
+            "Namespace {namespace} is deleted with the old etcd, which may have writes that the destination \
              lacks. If you need them, first take a backup into another store. This has no undo."
         )
     }

@@ -315,7 +315,7 @@ impl fmt::Display for Effect {
                     HubChange::Shield => "shield",
                     HubChange::Rehost => "name the destination in",
                     HubChange::NoteRemoval(_) => "note the time in",
-                    HubChange::Unshield => "take the shield from",
+                    HubChange::Unshield => "remove the deletion protection from",
                 };
                 write!(f, "{verb} ManagedCluster {}", cluster.name)
             }

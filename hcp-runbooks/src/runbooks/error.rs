@@ -25,7 +25,7 @@ pub enum RunbookError {
     #[error("{0}")]
     Refused(String),
     /// Another process works on the cluster.
-    #[error("{holder} works on {namespace}; wait until that process has ended")]
+    #[error("{holder} holds the runbook lock of {namespace}; wait until that process has finished")]
     Taken {
         /// The control-plane namespace.
         namespace: String,
@@ -163,7 +163,7 @@ impl Stopped {
     /// Refuses a name that is not `NAMESPACE/NAME`.
     pub(crate) fn bad_name(error: NameError) -> Self {
         let problem = match error {
-            NameError::NoNamespace { value } => format!("{value:?} is no cluster"),
+            NameError::NoNamespace { value } => format!("{value:?} is not a valid cluster name"),
             other => other.to_string(),
         };
         Self::refused(vec![Reason {

@@ -139,7 +139,7 @@ impl MoveCluster {
             _ if state.phase.has_reached(Step::Unpublish) => Ok(()),
             Some(seconds) => writeln!(
                 f,
-                "If the destination has not served after {:#}, the move goes back by itself.",
+                "If the destination has not served after {:#}, the move is undone automatically.",
                 SignedDuration::from_secs(seconds.into())
             ),
             None => writeln!(
@@ -274,7 +274,7 @@ impl fmt::Display for MoveCluster {
             } else if *backs_up_whole {
                 writeln!(
                     f,
-                    "Steps {trial} and {backup} take whole backups, for a recovery if a side dies."
+                    "Steps {trial} and {backup} take whole backups, for a recovery if a management cluster is lost."
                 )?;
             } else {
                 writeln!(

@@ -132,7 +132,7 @@ impl fmt::Display for Notice {
             }
             Self::NoHostName(service) => write!(
                 f,
-                "{service} has no host name of its own. Nodes and users reach it only if you bring its old address here."
+                "{service} has no host name of its own. Nodes and users reach it only if you point its old address at the destination."
             ),
             Self::PoolRollsOut(pool) => write!(
                 f,
@@ -180,10 +180,10 @@ impl fmt::Display for Notice {
             ),
             Self::HubDetaches(name) => write!(
                 f,
-                "The hub does not look after the destination, so MCE will delete ManagedCluster {name} there. First save its labels with `oc get managedcluster {name} -o yaml`; then import the cluster on the hub of the destination."
+                "The hub does not manage the destination, so MCE will delete ManagedCluster {name} there. First save its labels with `oc get managedcluster {name} -o yaml`; then import the cluster on the hub of the destination."
             ),
             Self::HubOutOfReach => f.write_str(
-                "MCE deletes the hub's ManagedCluster when the source's HostedCluster goes, and this run has not found that object. Name the hub. Or, on the hub: set its annotation open-cluster-management/created-via to hive now; a minute after the end, set that back, and write the destination into import.open-cluster-management.io/hosting-cluster-name.",
+                "MCE deletes the hub's ManagedCluster when the source's HostedCluster is deleted, and this run has not found that object. Name the hub. Or, on the hub: set its annotation open-cluster-management/created-via to hive now; a minute after the end, set that back, and write the destination into import.open-cluster-management.io/hosting-cluster-name.",
             ),
             Self::Images(images) => {
                 f.write_str("Whoever can write to the store can choose the images that will run. Check them:")?;
@@ -202,7 +202,7 @@ impl fmt::Display for Notice {
             ),
             Self::MachineForgotten(machine) => write!(
                 f,
-                "Only the source knows Machine {machine}. Its instance or host goes on running, so end it yourself."
+                "Only the source knows Machine {machine}. Its instance or host keeps running, so terminate it yourself."
             ),
         }
     }

@@ -246,7 +246,7 @@ impl fmt::Display for RestoreInPlace {
         state.listing().fmt(f)?;
         write_warnings(f, &self.shell.warnings)?;
         for hindrance in &self.hindrances {
-            writeln!(f, "In the way: {hindrance}")?;
+            writeln!(f, "Obstacle: {hindrance}")?;
         }
         if state.is_undo() {
             return f.write_str("This restore is being undone.");

@@ -93,7 +93,7 @@ impl fmt::Display for RemedyPlan {
         f.write_str(match self.remedy {
             _ if self.changes.is_empty() => "  none",
             SafeRemedy::ReleaseMachines => "Machines without a ready Node stay paused.",
-            SafeRemedy::AdoptMachine(_) => "The pool looks after this Machine again.",
+            SafeRemedy::AdoptMachine(_) => "The pool manages this Machine again.",
             SafeRemedy::ReplaceMachine(_) => "If the instance still exists, it is TERMINATED. Its pool starts a new instance.",
             SafeRemedy::ConfirmNodeOff(_) => "No program can check that the node is switched off. If it still runs, its volumes can be damaged.",
             SafeRemedy::ReplaceVolume(_) => "The restore fills the new volume.",

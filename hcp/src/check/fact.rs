@@ -81,7 +81,9 @@ impl fmt::Display for Fact {
         let line = match self {
             Self::Login { object, login } => match login {
                 Login::Kubeadmin => {
-                    format!("{object}: kubeadmin is the only user; it goes as soon as oauth is set")
+                    format!(
+                        "{object}: kubeadmin is the only user; it is removed as soon as oauth is set"
+                    )
                 }
                 Login::ExternalOidc => format!("{object}: external OIDC replaces the OAuth server"),
                 _ => format!("{object}: users come from its providers; there is no kubeadmin"),

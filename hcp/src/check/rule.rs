@@ -19,7 +19,7 @@ hcp_core::rules! {
             /// Its namespace and name.
             name: String,
         } = "config-map-missing",
-            "there is no ConfigMap {name}, so the pool gets no update", "create it, or remove this entry";
+            "there is no ConfigMap {name}, so the pool gets no update", "create the ConfigMap, or remove this entry";
         /// A pool has tuning, but its cluster has no Node Tuning Operator.
         NodeTuningDisabled = "node-tuning-disabled",
             "the cluster has disabled the capability NodeTuning, so no node gets this tuning",
@@ -66,7 +66,7 @@ hcp_core::rules! {
             cluster: Minor,
         } = "skew-for-operator",
             "operator {operator} does not support nodes of {pool} with a control plane of {cluster}",
-            "bring the pool to {cluster}";
+            "upgrade the pool to {cluster}";
         /// The input may lack the pools of a cluster.
         PoolsUnchecked = "pools-unchecked",
             "the input has no NodePool of this cluster, so none is checked", "add its pools, if it has any";

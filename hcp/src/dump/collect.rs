@@ -36,7 +36,7 @@ const LINE: u64 = 256 << 10;
 /// The number of bytes of a log that are written together.
 const CHUNK: usize = 64 << 10;
 
-const NO_TIME: &str = "there was no time for all objects";
+const NO_TIME: &str = "the time limit expired before all objects were collected";
 
 /// The container beside each API server that prints its audit log.
 const AUDIT: &str = "audit-logs";
@@ -449,9 +449,9 @@ impl Source {
             place(&["namespaces", namespace, "pods", pod, container, container, "logs", file]);
         let copied =
             timeout_at(self.limit(), self.copy_log(&log, &(self.directory.clone() + &place))).await;
-        if let Err(error) =
-            copied.unwrap_or_else(|_| Err("there was no time for the whole log".into()))
-        {
+        if let Err(error) = copied.unwrap_or_else(|_| {
+            Err("the time limit expired before the whole log was collected".into())
+        }) {
             let why = reason(&*error);
             // A node deletes the logs of old containers.
             if !(*is_previous && why.contains("not found")) {

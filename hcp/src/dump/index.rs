@@ -129,7 +129,7 @@ fn pod(pod: &Value, place: &str) -> Option<Finding> {
         is_minor: is_ready,
         since: find("/finishedAt").unwrap_or_else(|| text(ready, "/lastTransitionTime")).to_owned(),
         object: name(pod, &pod["metadata"]),
-        state: format!("{readiness}, {restarts} restarts, {}", find("/reason").unwrap_or(phase)),
+        state: format!("{readiness}, restarts: {restarts}, {}", find("/reason").unwrap_or(phase)),
         message: find("/message").unwrap_or_else(|| text(ready, "/message")).to_owned(),
         place: place.to_owned(),
     })
@@ -302,7 +302,7 @@ mod tests {
                 "containerStatuses": [{ "restartCount": 3, "state": { "waiting": { "reason": "ImagePullBackOff" } } }],
             },
         });
-        assert_eq!(states(&pod), ["not ready, 3 restarts, ImagePullBackOff"]);
+        assert_eq!(states(&pod), ["not ready, restarts: 3, ImagePullBackOff"]);
         pod["status"]["phase"] = "Succeeded".into();
         assert_eq!(states(&pod), [""; 0]);
     }

@@ -44,7 +44,7 @@ impl Known {
         if all.is_none() || bytes > MOST {
             output.add_gap(
                 "secrets",
-                "there are too many to search for; the dump may contain some of their values",
+                "there are too many Secrets to search for; the dump may contain some of their values",
             );
         }
         Self(all)

@@ -28,7 +28,7 @@ pub fn judge(cluster: &HostedCluster, answer: &Answer) -> Option<Incident> {
     let (step, error, advice) = match answer {
         Answer::Works => return None,
         Answer::NoName(error) => {
-            ("DNS", error, "check the record, and external DNS if it writes it")
+            ("DNS", error, "check the DNS record, and external DNS if it writes the record")
         }
         Answer::NoConnection(error) => {
             ("the connection", error, "check the load balancer or the node port, and firewalls")

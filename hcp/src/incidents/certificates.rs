@@ -155,15 +155,19 @@ fn of_ending(
             "HyperShift never renews a CA; plan its replacement with support",
             NextAction::InspectObject,
         ),
-        Renewer::ControlPlaneOperator => {
-            ("the control-plane operator should have renewed it by now", NextAction::ReadRenewalLog)
-        }
+        Renewer::ControlPlaneOperator => (
+            "the control-plane operator should have renewed the certificate by now",
+            NextAction::ReadRenewalLog,
+        ),
         Renewer::User => {
             object.namespace.clone_from(&cluster.metadata.namespace);
-            ("it is your own; put a new one into this Secret", NextAction::InspectObject)
+            (
+                "you have provided this certificate; put a new certificate into this Secret",
+                NextAction::InspectObject,
+            )
         }
         Renewer::Tenant => (
-            "the console and all routes use it; put a new one into this Secret",
+            "the console and all routes use this certificate; put a new certificate into this Secret",
             NextAction::InspectObject,
         ),
         Renewer::Rotation => {
@@ -196,12 +200,12 @@ fn of_outdated(pairs: &[(&Certificate, &Certificate)], now: Timestamp) -> Option
             old.subject,
             end(old, now)
         ),
-        format!("{} has had a newer one since {:.0}", name(new), new.written),
+        format!("{} has had a newer certificate since {:.0}", name(new), new.written),
     ];
     let others = pairs.iter().map(|(other, _)| &other.place.name);
     let others: BTreeSet<_> = others.filter(|pod| **pod != old.place.name).collect();
     if !others.is_empty() {
-        lines.push(format!("restart these too, one at a time: {}", some_of(others)));
+        lines.push(format!("restart these pods too, one at a time: {}", some_of(others)));
     }
     let reason = if is_critical(old, now) {
         Reason::CertificateCritical

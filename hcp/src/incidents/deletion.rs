@@ -189,11 +189,11 @@ impl fmt::Display for Chain {
         for Link { object, finalizers, since } in &self.links {
             lines.push(match finalizers.as_slice() {
                 // The time of a pod's deletion is the end of its grace period.
-                [] => format!("{object}, which its node must end by {since:.0}"),
+                [] => format!("{object}, which its node must terminate by {since:.0}"),
                 names => format!("{object}, since {since:.0}; finalizers: {}", names.join(", ")),
             });
         }
-        lines.extend(self.report.iter().map(|report| format!("the last one reports {report}")));
+        lines.extend(self.report.iter().map(|report| format!("the last object reports {report}")));
         if let Some(Link { object, finalizers, .. }) = self.links.last() {
             lines.extend(
                 (self.alike > 0)

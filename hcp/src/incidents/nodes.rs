@@ -161,7 +161,7 @@ fn cut_off(cluster: &HostedCluster, mut found: Incident) -> Incident {
         )
     });
     found.message = format!(
-        "no node reports to the API; check their way to it before you replace any{}\n{}",
+        "no node reports to the API; check the network path from the nodes to the API before you replace any node{}\n{}",
         own.unwrap_or_default(),
         found.message
     );

@@ -71,7 +71,10 @@ pub(crate) fn failing(
     let mut lines: Vec<_> =
         quoted.iter().map(|(name, (_, words))| quote(&format!("{name} {words}"))).collect();
     if !others.is_empty() {
-        lines.push(format!("these fail too: {}", some_of(others.iter().map(|(name, _)| name))));
+        lines.push(format!(
+            "these operators fail too: {}",
+            some_of(others.iter().map(|(name, _)| name))
+        ));
     }
     let object = ObjectName::inside("ClusterOperator", root);
     let down = failing.iter().filter(|(_, (fault, _))| *fault == Fault::Down);

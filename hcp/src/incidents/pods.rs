@@ -28,7 +28,7 @@ const API_SERVER: &str = "kube-apiserver";
 
 /// The components that others need, the most needed first, and what waits for each.
 const NEEDED: [(&str, &str); 16] = [
-    ("etcd", "the API needs most members of etcd"),
+    ("etcd", "the API needs a majority of etcd's members"),
     (API_SERVER, "the API, and every controller of the cluster, need it"),
     ("control-plane-operator", "changes, upgrades and the renewal of certificates wait for it"),
     ("router", "requests from outside pass through it"),

@@ -52,7 +52,8 @@ pub fn judge(requests: &[Value], now: Timestamp) -> Option<Incident> {
         CLIENT => "it cannot join, or stay, without its client certificate",
         _ => "logs, exec and metrics of its pods fail without its serving certificate",
     };
-    let mut lines = vec![format!("the node {node} has asked {}; {effect}", age(since, now))];
+    let mut lines =
+        vec![format!("the node {node} has requested a certificate {}; {effect}", age(since, now))];
     if waiting.len() > 1 {
         let others = waiting.iter().skip(1).map(|(_, node, ..)| node);
         lines.push(format!("these nodes wait too: {}", some_of(others)));

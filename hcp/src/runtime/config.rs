@@ -184,14 +184,14 @@ impl Config {
             {
                 return refuse(
                     "store.recipients",
-                    "whole backups have Secrets; name a public age key",
+                    "whole backups contain Secrets; name a public age key",
                 );
             }
         }
         if !self.backups.iter().all(BackupRule::has_usable_period) {
             return refuse(
                 "backups.continuous_period",
-                "set at most 1m, and only beside continuous",
+                "set at most 1m, and only together with continuous",
             );
         }
         let cannot_read = |store: &StoreConfig| {

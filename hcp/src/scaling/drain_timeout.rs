@@ -26,7 +26,7 @@ pub enum DrainTimeoutError {
     #[error(transparent)]
     Syntax(#[from] GoDurationError),
     /// The duration is below one second.
-    #[error("Cluster API takes less than a second for no limit; write 1s or more")]
+    #[error("Cluster API treats a timeout below one second as no limit; write 1s or more")]
     NoLimit,
 }
 

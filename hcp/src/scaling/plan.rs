@@ -252,7 +252,7 @@ impl fmt::Display for Caution {
             Self::OwnedByGitOps => {
                 "Argo CD, Flux or ACM owns this pool. If it sets the size back, the nodes are only replaced; change the size in its source instead"
             }
-            Self::InstallsHosts => "this installs free hosts anew",
+            Self::InstallsHosts => "this reinstalls free hosts",
             Self::NothingRecorded => "no earlier size is recorded, so the pool stays empty",
         })
     }

@@ -147,7 +147,7 @@ impl fmt::Display for PoolReport {
             Standing::Reached { nodes: 1 } => f.write_str("has 1 healthy node"),
             Standing::Reached { nodes } => write!(f, "has {nodes} healthy nodes"),
             Standing::UnderWay { machines, diagnosis } => {
-                write!(f, "is on its way to {wanted}; machines: {machines}")?;
+                write!(f, "is scaling to {wanted}; machines: {machines}")?;
                 // The first line repeats the name of the pool.
                 diagnosis.to_string().lines().skip(1).try_for_each(|line| write!(f, "\n{line}"))
             }

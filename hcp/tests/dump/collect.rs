@@ -208,6 +208,7 @@ async fn missing_parts_are_named() {
 
     let (report, _) = dump(Dump::new(env.client(), "clusters/prdo")).await;
     assert!(gaps(&report)[0].starts_with("hostedcluster-prdo: there is no client"), "{report}");
+    assert!(report.to_string().starts_with("EMPTY DUMP: "), "{report}");
     assert_eq!(report.next_actions, [hcp::NextAction::GiveHostedCluster]);
     assert_eq!(
         gaps(&report)[1..],
@@ -246,7 +247,8 @@ async fn missing_parts_are_named() {
     let failed = "api/v1/namespaces/clusters-prod/configmaps: a fault of the test (500)";
     assert_eq!(gaps(&report)[1], failed);
     assert!(
-        gaps(&report)[2].ends_with("/current.log: there was no time for the whole log"),
+        gaps(&report)[2]
+            .ends_with("/current.log: the time limit expired before the whole log was collected"),
         "{report}"
     );
     assert!(files.contains_key("namespaces/clusters-prod/core/secrets.yaml"));

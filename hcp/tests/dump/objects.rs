@@ -210,7 +210,7 @@ async fn a_deleted_namespace_comes_back_from_the_revision_before() {
         hcp::objects::before_deletion(&shop.store, "clusters/prod", None, &changes.list);
     assert_eq!(before_it.await.unwrap(), Some(changes.list[0].revision - 1));
     let yaml = at(changes.list[0].revision - 1).await.unwrap().to_yaml().unwrap();
-    assert!(yaml.contains("# left out pods shop/owned: its owner makes it again"), "{yaml}");
+    assert!(yaml.contains("# left out pods shop/owned: its owner recreates it"), "{yaml}");
     shop.with_file("apply --server-side", &yaml).unwrap();
     assert_eq!(names(), before.replace("pod/owned\n", ""));
 }

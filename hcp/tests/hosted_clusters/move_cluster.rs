@@ -290,7 +290,7 @@ impl World {
         deployments.patch("kube-apiserver", &PatchParams::default(), &one).await.unwrap();
         let give_up = self.undo_request().choices(give_up_destination());
         let refused = give_up.run(|_| {}).await.unwrap_err().to_string();
-        assert!(refused.contains("already gets the data"), "{refused}");
+        assert!(refused.contains("the undo has begun to restore"), "{refused}");
         self.undo_without_waiting().await.unwrap();
     }
 
@@ -1304,7 +1304,7 @@ async fn writes_of_an_api_server_without_a_pod_are_not_lost() {
             sets.patch("etcd", &PatchParams::default(), &patch).await.unwrap();
         };
         scale(0).await;
-        world.waits_with("does not tell this program").await;
+        world.waits_with("does not answer this program").await;
         scale(3).await;
         // A ready pod may not have a leader yet.
         let has_started = async || {

@@ -405,7 +405,7 @@ async fn a_restore_that_was_left_is_closed_if_the_cluster_has_gone_on() {
         // The cluster was in use, and is down again. The old run must not pass for the restore that somebody wants now.
         leave("second").await;
         let refused = world.plan(&client).await.unwrap().run(|_| ()).await.unwrap_err();
-        assert!(refused.to_string().contains("have got writes since"), "{refused}");
+        assert!(refused.to_string().contains("has received writes since"), "{refused}");
         // The same holds if an undo was begun, and was killed at once.
         change_record(&world.env, |record| {
             (record["undo"], record["step"]) = (true.into(), "forbid-repairs".into());
@@ -590,7 +590,7 @@ async fn the_right_backup_is_restored_once_though_others_meddle() {
     })
     .await;
     let error = world.plan(&client).await.unwrap().run(|_| ()).await.unwrap_err().to_string();
-    assert!(error.contains("name the right backup"), "{error}");
+    assert!(error.contains("choose a backup by its id"), "{error}");
     change_record(&world.env, |record| record["work"]["is_named"] = false.into()).await;
     world.put("before").await;
     world.alarm(AlarmAction::Activate).await;

@@ -298,7 +298,7 @@ pub(crate) async fn certificates(bed: &Bed, ctl: &Ctl) {
 
     renew("etcd-server-tls").await;
     let problem = only_problem(bed, 0, Reason::CertificateOutdated, "Pod").await;
-    assert!(problem.message.contains("Secret etcd-server-tls has had a newer one"));
+    assert!(problem.message.contains("Secret etcd-server-tls has had a newer certificate"));
 }
 
 /// A foreign finalizer holds the first machine of the provider.

@@ -34,7 +34,7 @@ pub(crate) async fn go_back(bed: &Bed, ctl: &Ctl, destination: &ManagementCluste
     let writer = Writer::start(&[&apis.old, &apis.new]).await;
     let instances = bed.cloud.log();
     let error = ctl.ends(&format!("{} --max-outage 2m --yes", move_to(destination)), 1).await.err;
-    let last_words = error.split_once("has gone back by itself").unwrap().1;
+    let last_words = error.split_once("was undone automatically").unwrap().1;
     assert!(last_words.contains("ReconciliationSucceeded") && last_words.contains(CAUSE));
     assert_eq!(writer.lost_by(&apis.old).await, [].into());
     assert_is_only_on(&bed.management, destination).await;

@@ -74,7 +74,7 @@ impl Record {
                 let state = states.borrow_and_update().clone();
                 let problem = state.problem.map(|error| causes(&*error).join(": "));
                 let text = problem.map_or_else(
-                    || format!("recording {name}; Ctrl-C ends it"),
+                    || format!("recording {name}; press Ctrl-C to stop"),
                     |why| format!("warning: the recording waits: {why}"),
                 );
                 if text != last {

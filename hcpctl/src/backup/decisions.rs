@@ -8,7 +8,7 @@ use super::rows;
 use crate::cluster::Kube;
 use crate::consent::Consent;
 use crate::exit::Exit;
-use crate::output::Output;
+use crate::output::{Output, note};
 use crate::progress::during;
 use crate::retention::Keep;
 use crate::store::Store;
@@ -38,8 +38,15 @@ pub(crate) struct Accept {
 impl Prune {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
         let (store, cluster) = (self.store.read()?, kube.stored_name(&self.cluster)?);
-        let (all, retention) =
-            (listing(&store, &cluster).await?.backups.len(), self.retention.retention());
+        let backups = listing(&store, &cluster).await?.backups;
+        let (all, retention) = (backups.len(), self.retention.retention());
+        match store.recorded(&cluster, &backups).await {
+            Ok(recorded) if recorded.spans.is_empty() => {}
+            Ok(_) => note(format!(
+                "note: only a running recorder deletes recorded changes; if you have stopped recording, delete {cluster}/changes/ in the store"
+            )),
+            Err(error) => note(format!("warning: not checked for recorded changes: {error}")),
+        }
         let expired =
             during("reading the newest backup", store.expired(&cluster, &retention)).await?;
         let plan = format!(
@@ -63,9 +70,11 @@ impl Accept {
         let loss = newest.and_then(Backup::open_loss);
         let effect = match newest.filter(|_| loss.is_some()) {
             Some(newest) => {
-                format!("This backup becomes the default, and the last good one stays:\n{newest}")
+                format!(
+                    "This backup becomes the default, and the last good backup is kept:\n{newest}"
+                )
             }
-            None => "No backup is from after a loss.".to_owned(),
+            None => "No backup was taken after a loss of data.".to_owned(),
         };
         let plan = format!(
             "Accept the present data and members of {cluster}, also for a running `etcd protect`.\n{effect}"

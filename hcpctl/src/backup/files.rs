@@ -134,7 +134,7 @@ impl Export {
             }
         } else if to_stream {
             let copied = store.copy_to(&backup, &mut tokio::io::stdout()).await;
-            copied.context("the output is not a good snapshot; discard it")?;
+            copied.context("the output is not a valid snapshot; discard it")?;
             note(&backup);
         } else {
             during("downloading", store.fetch(&backup, &self.file)).await?;

@@ -64,13 +64,12 @@ impl Accept {
             |name| now.member(name).is_some_and(|member| member.answers_as.is_some());
         if now.cluster_id != Some(id) || members(&now, true) != kept {
             let hint = if given_up.iter().copied().any(still_serves) {
-                "stop the members that are given up, and run this command again"
+                "stop the members whose data you discard, and run this command again"
             } else {
                 "run this command again"
             };
-            return Err(
-                Exit::Refused.because(format!("other members serve than in the plan; {hint}"))
-            );
+            return Err(Exit::Refused
+                .because(format!("the healthy members have changed since the plan; {hint}")));
         }
         let accepted = Box::pin(executor.accept_cluster()).await?;
         let message = format!("cluster {accepted} is accepted, with the data of {}", list(&kept));

@@ -27,6 +27,7 @@ pub(super) struct Place {
     tls_secret: Option<String>,
     /// Its Secret or ConfigMap with the CA [default: that of --tls-secret]
     #[arg(long, value_name = "NAME", requires = "tls_secret", help_heading = HEADING)]
+    #[arg(visible_alias = "tls-ca-secret")]
     tls_ca: Option<String>,
     /// The name of the CA in that Secret or ConfigMap [default: ca.crt]
     #[arg(long, value_name = "KEY", requires = "tls_secret", conflicts_with = "cacert", help_heading = HEADING)]

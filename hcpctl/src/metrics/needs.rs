@@ -23,7 +23,7 @@ use crate::prometheus::PrometheusLogin;
 #[derive(clap::Args)]
 #[command(group = clap::ArgGroup::new("users").required(true).multiple(true).args(["queries", "prometheus", "query_log"]))]
 #[command(group = clap::ArgGroup::new("series").required(true).multiple(true).args(["payload", "cluster"]))]
-#[command(mut_arg("access", |flag| flag.requires("cluster").help("The way to the pods, for --cluster")))]
+#[command(mut_arg("access", |flag| flag.requires("cluster").help("How to reach the pods, for --cluster")))]
 pub(crate) struct Needs {
     /// Files or directories with alerts, recording rules and dashboards
     #[arg(long, num_args = 1.., value_name = "FILE")]

@@ -128,9 +128,9 @@ async fn wait(
     }
     events.stopped("the wait for the node pools").await;
     let remedy = if report.pools.iter().any(|pool| pool.standing == Standing::Overruled) {
-        "if a tool has set it back, change it in that tool's source, because another run would replace the nodes again"
+        "if a tool has reverted the size, change the size in that tool's source, because another run would replace the nodes again"
     } else {
-        "to wait on, run the command again"
+        "to keep waiting, run the command again"
     };
     note(format!("error: not all pools are proved to have their size; {remedy}"));
     let mut standings = report.pools.iter().map(|pool| &pool.standing);

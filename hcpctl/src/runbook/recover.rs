@@ -75,7 +75,7 @@ impl Recover {
             ended = Box::pin(self.run_all(&runs, kube, output)) => return ended,
         }
         if !matches!(tokio::time::timeout(STOP_TIMEOUT, runs.stop()).await, Ok(Ok(()))) {
-            note("a Lease was not given back, so the next run waits 30 seconds");
+            note("a Lease was not released, so the next run waits 30 seconds");
         }
         Err(Exit::Interrupted.because("interrupted; to resume, run the same command again"))
     }
@@ -157,7 +157,7 @@ fn show_ends(ends: &BTreeMap<String, RunStatus>, output: Output) -> Result<Exit>
     });
     let good = ends.values().filter(has_succeeded).count();
     let sum = match ends.len() {
-        0 => "all clusters are here already".to_owned(),
+        0 => "all clusters already run at this site".to_owned(),
         all if all == good => format!("{good} of {all} clusters are recovered"),
         all => format!(
             "{good} of {all} clusters are recovered; repeat the command, or recover the others by name"

@@ -213,7 +213,7 @@ fn create_cluster(server: &Server) {
     );
     assert_eq!(
         server.run(CLUSTER, 0).0,
-        "HostedCluster clusters/prod: kubeadmin is the only user; it goes as soon as oauth is set\n\
+        "HostedCluster clusters/prod: kubeadmin is the only user; it is removed as soon as oauth is set\n\
          NodePool clusters/metal: gets the TuneD profile openshift-node\n\
          NodePool clusters/workers: gets the TuneD profile perf-tuning\n"
     );

@@ -71,7 +71,7 @@ fn a_broken_pool_hides_no_other_and_is_named_once() {
         ],
         &[
             ("check good.yaml --strict", 0, profile),
-            ("check pod.yaml", 1, "HyperShift takes no \"Pod\""),
+            ("check pod.yaml", 1, "HyperShift accepts no \"Pod\""),
             ("check missing.yaml", 3, profile),
             ("check tuned.yaml", 1, "findings: 1"),
             ("check off.yaml --strict", 1, "node-tuning-disabled"),

@@ -100,7 +100,7 @@ pub(super) async fn to_zero_and_back(site: &Site<'_>) {
     observe().await;
     site.run(&format!("{zero} --wait 0s"), 1);
     let mut waiting = site.start(&zero);
-    waiting.until("workers is on its way to 0 nodes; machines: 1");
+    waiting.until("workers is scaling to to 0 nodes; machines: 1");
     let machines = site.objects(CONTROL_PLANE, CLUSTER_API, "Machine");
     machines.delete("workers-0", &DeleteParams::default()).await.unwrap();
     assert_eq!(

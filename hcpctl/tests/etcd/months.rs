@@ -153,7 +153,10 @@ async fn one_process_follows_members_and_credentials_and_outlasts_faults() {
     println!("{log}\nopen files and memory: {before:?}, then {after:?}");
     assert!(after.0 <= before.0 + 6 && after.1 <= before.1 * 3 / 2);
     assert!(
-        !log.contains("LOST DATA") && !log.contains("another history") && !log.contains("hyper::")
+        !log.contains("LOST DATA")
+            && !log.contains("another history")
+            && !log.contains("history differs")
+            && !log.contains("hyper::")
     );
     let spans = ends(&mut in_bucket(&hosts, "backup list main"), 0).1;
     assert_eq!(spans.matches("recorded from").count(), 1, "{spans}");

@@ -118,7 +118,7 @@ async fn a_survivor_is_offered_and_hosts_agree_with_and_without_a_shared_store()
 
     hosts.run(&restore(0, ""), 0);
     let refusal = hosts.run(&restore(2, ""), 1);
-    let saved = hosts.run(&restore(2, printed(&refusal, "those data, add ")), 0);
+    let saved = hosts.run(&restore(2, printed(&refusal, "the surviving member, add ")), 0);
     // As with pssh, all hosts begin at the same time.
     let start = |member| {
         let mut command: Command = hosts.command(&restore(member, printed(&saved, "any --at by ")));

@@ -111,6 +111,11 @@ fn the_file_of_serve_has_the_settings_and_a_weaker_write_is_announced() {
     let (out, err) = ends(hcpctl(&import).arg("--config").arg(&file), 0);
     assert!(out.contains("encrypted") && err.is_empty(), "{out}{err}");
     ends(hcpctl(&format!("backup get a/b {IDENTITY} {TRUSTED}")).env("HCP_CONFIG", &file), 0);
+    for (flag, warnings) in [(TRUSTED, 0), ("", 1)] {
+        let get = format!("backup get a/b {IDENTITY} {flag}");
+        let err = ends(hcpctl(get.trim()).env("HCP_CONFIG", &file), 0).1;
+        assert_eq!(err.matches("no signature is checked").count(), warnings, "{err}");
+    }
 
     write(Some("/only/in/the/pod.key"));
     assert_eq!(ends(hcpctl("backup list a/b").env("HCP_CONFIG", &file), 0).1, "");
@@ -118,7 +123,8 @@ fn the_file_of_serve_has_the_settings_and_a_weaker_write_is_announced() {
     assert!(err.contains("UNSIGNED") && !err.contains("PLAIN"), "{err}");
     let err = ends(&mut store.backup(&format!("import a/b {SNAPSHOT} {TRUSTED}")), 3).1;
     assert!(
-        err.contains("will be PLAIN") && err.contains("hint: to give the key, add --signing"),
+        err.contains("will be PLAIN")
+            && err.contains("hint: to give the signing key, add --signing"),
         "{err}"
     );
     assert!(

@@ -111,10 +111,10 @@ fn cut(file: &Path) {
 fn a_flaw_is_named_and_spoils_no_other_backup() {
     type Damage = fn(&Path);
     let rows: [(bool, Damage, &str); 5] = [
-        (true, cut, "missing or cut"),
-        (true, |file| fs::remove_file(file).unwrap(), "missing or cut"),
-        (false, cut, "is no manifest"),
-        (false, |file| fs::write(file, "").unwrap(), "is no manifest"),
+        (true, cut, "missing or truncated"),
+        (true, |file| fs::remove_file(file).unwrap(), "missing or truncated"),
+        (false, cut, "is not a valid manifest"),
+        (false, |file| fs::write(file, "").unwrap(), "is not a valid manifest"),
         (false, |file| edit(file, |json| json["format"] = json!(99)), "has format 99"),
     ];
     for (is_snapshot, damage, words) in rows {

@@ -17,7 +17,9 @@ pub enum PauseError {
         object: String,
     },
     /// Another object has the name.
-    #[error("{object} has UID {found}, not {expected}: somebody has replaced it; start again")]
+    #[error(
+        "{object} has UID {found}, not {expected}: somebody has deleted and recreated the object; check the new object, and try again"
+    )]
     Replaced {
         /// The object.
         object: String,
@@ -93,7 +95,9 @@ pub enum WaitError {
         waited: Duration,
     },
     /// The hosted cluster was replaced, deleted or unpaused.
-    #[error("somebody has replaced, deleted or unpaused the hosted cluster")]
+    #[error(
+        "somebody has replaced, deleted or unpaused the hosted cluster during the wait; check its state, and pause it again"
+    )]
     Hopeless {
         /// The missing parts.
         #[source]

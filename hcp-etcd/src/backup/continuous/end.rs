@@ -34,10 +34,12 @@ impl fmt::Display for Gap {
         f.write_str(match self {
             Self::Compacted => "etcd has compacted revisions that the recorder needs",
             Self::DataLost => "etcd has LOST DATA",
-            Self::OtherHistory => "etcd has another history",
+            Self::OtherHistory => {
+                "etcd's history differs from the recorded history, as after a restore"
+            }
             Self::OtherId => "the cluster has another id",
             Self::Unproved => "no hash proves that etcd has the history of the newest backup",
-            Self::ClockStep => "the clock has stepped",
+            Self::ClockStep => "the system clock has jumped",
         })
     }
 }

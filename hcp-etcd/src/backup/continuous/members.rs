@@ -97,7 +97,7 @@ impl Etcd for Members {
     async fn agreed_hash(&self) -> Option<HashKv> {
         let (seen, diagnosis) = self.compare().await;
         let chosen = source(&seen, &diagnosis, None)
-            .inspect_err(|why| warn!(why, "the members give no hash, so folds lack their proof"));
+            .inspect_err(|why| warn!(why, "the members report no hash, so point-in-time backups (folds) cannot be verified against etcd"));
         seen.member(chosen.ok()?.0)?.hash.clone()?.ok()
     }
 

@@ -122,14 +122,14 @@ impl fmt::Display for Unusable {
             }
             Self::TwoClusters(path) => (
                 path,
-                "was recorded at the same time as another cluster; move the wrong folder away",
+                "was recorded at the same time as another cluster; move the wrong cluster's folder out of the store",
             ),
             Self::Unreadable(path) => {
                 (path, "cannot be read, so the order of the spans is unknown; name a revision")
             }
             Self::NoBackup(path) => (
                 path,
-                "has segments without a usable backup; if the folder was renamed, or a backup was moved, take that back",
+                "has segments without a usable backup; if the folder was renamed, or a backup was moved, undo that change",
             ),
         };
         write!(f, "{} {problem}", path.escape_debug())

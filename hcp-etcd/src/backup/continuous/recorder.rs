@@ -236,7 +236,7 @@ impl Recorder {
     async fn store_last_proof(&self) {
         let Some(proof) = self.memory().cursor.as_ref().map(LastProof::of) else { return };
         if let Err(error) = self.store.put_record(&LastProof::path(&self.cluster), &proof).await {
-            warn!(hosted_cluster = self.label, %error, "the recording ends with its last segment");
+            warn!(hosted_cluster = self.label, %error, "the recording ends at the last stored segment; later changes are not recorded");
         }
     }
 
@@ -379,7 +379,11 @@ impl Recorder {
             return error;
         }
         self.memory().next_notice = Some(Instant::now() + self.period * PERIODS);
-        warn!(hosted_cluster = self.label, error = &*error as &dyn Error, "the recording waits");
+        warn!(
+            hosted_cluster = self.label,
+            error = &*error as &dyn Error,
+            "the recording is suspended, and will be retried"
+        );
         if matches!(*error, BackupError::Store { .. } | BackupError::File { .. })
             && let Ok(coverage) = self.store.coverage(&self.cluster).await
         {

@@ -102,7 +102,7 @@ impl Start {
             let answer = match timeout(SILENCE, watch.next()).await {
                 Ok(answer) => answer?,
                 Err(_) if watch.is_confirmed() => None,
-                Err(_) => return Err(watch.ended("it is silent").into()),
+                Err(_) => return Err(watch.ended("the member sends no data").into()),
             };
             for revision in answer.ok_or(End::Broken(Gap::Compacted))? {
                 if trail.end().0 == end {

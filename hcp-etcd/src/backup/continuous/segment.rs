@@ -116,7 +116,7 @@ impl BackupStore {
             return Err(BackupError::NewerFormat { object: object.to_string(), format });
         }
         let header: Header =
-            serde_json::from_slice(json).map_err(|_| damaged("has no good header"))?;
+            serde_json::from_slice(json).map_err(|_| damaged("has an invalid header"))?;
         self.signatures.check_lines(object, json, signature)?;
         if header.chain != chain.as_ref() {
             return Err(damaged("belongs to another cluster or chain"));

@@ -85,7 +85,7 @@ impl<'a> Session<'a> {
         }
         while self.reached() < position.revision || !self.watch.is_confirmed() {
             let answer = timeout(SILENCE, self.watch.next()).await;
-            let answer = answer.map_err(|_| self.watch.ended("it is silent"))?;
+            let answer = answer.map_err(|_| self.watch.ended("the member sends no data"))?;
             self.accept(answer?).await?;
         }
         self.witness = witness.filter(|hash| hash.revision <= position.revision);

@@ -142,9 +142,10 @@ impl Seen {
         let is_ready = problem.is_none()
             && proved.is_some_and(|proved| now < after(proved, period * 2 + SLACK));
         if is_late || problem.is_some() {
-            let why = problem
-                .as_deref()
-                .map_or_else(|| "the recorder has no recent proof".to_owned(), causes);
+            let why = problem.as_deref().map_or_else(
+                || "the recorder has not confirmed recently that all changes are stored".to_owned(),
+                causes,
+            );
             problems.push(Reason::RecordingBehind.with(why));
         }
         Protection { is_ready, problems }

@@ -14,7 +14,7 @@ use crate::topology::MemberName;
 pub enum RestoreRefusal {
     /// A member has newer data than the store.
     #[error(
-        "{survivor}, and the store ends at revision {revision}; save those data and restore them, or decide to ignore them"
+        "{survivor}, and the store ends at revision {revision}; back up the surviving member and restore that backup, or choose to ignore its newer data"
     )]
     #[non_exhaustive]
     Survivor {
@@ -24,7 +24,7 @@ pub enum RestoreRefusal {
         revision: u64,
     },
     /// An unfinished restore has other data or members.
-    #[error("a restore of {} to the members {members} is unfinished since {began:.0}, and this one would not form a cluster with it; repeat its arguments, or begin anew", data.escape_debug())]
+    #[error("a restore of {} to the members {members} is unfinished since {began:.0}, and this one would not form a cluster with it; repeat its arguments, or start a new restore", data.escape_debug())]
     #[non_exhaustive]
     OtherRestore {
         /// The start of that restore.
@@ -36,7 +36,7 @@ pub enum RestoreRefusal {
     },
     /// The files of an unfinished restore give another snapshot by now.
     #[error(
-        "the store no longer gives the snapshot of the restore that began at {began:.0}; begin anew"
+        "the store no longer has the snapshot of the restore that began at {began:.0}; start a new restore"
     )]
     #[non_exhaustive]
     DataChanged {
@@ -45,7 +45,7 @@ pub enum RestoreRefusal {
     },
     /// The same request was carried out on this host more than a day ago.
     #[error(
-        "this member was restored with the same arguments at {began:.0}; to restore it again, begin anew"
+        "this member was restored with the same arguments at {began:.0}; to restore it again, start a new restore"
     )]
     #[non_exhaustive]
     RestoredEarlier {
@@ -93,7 +93,7 @@ pub enum RestoreRefusal {
     },
     /// A restore cannot be cancelled, because members may have the new data.
     #[error(
-        "some members may have the restored data already, so the restore cannot be cancelled; finish it, or begin anew with other data"
+        "some members may have the restored data already, so the restore cannot be cancelled; finish the restore, or start a new restore with other data"
     )]
     #[non_exhaustive]
     TooLate,

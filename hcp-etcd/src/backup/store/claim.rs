@@ -55,7 +55,7 @@ impl Claimant {
         self.seen.take_if(|(known, _)| *known != renewed);
         let (_, seen) = *self.seen.get_or_insert_with(|| (renewed, Instant::now()));
         if seen.elapsed() < LIFETIME && SystemClock.now() < after(renewed, LIFETIME) {
-            info!(cluster, %renewed, "the backup waits for the claim of another replica");
+            info!(cluster, %renewed, "another replica is taking this backup; waiting for it");
             return Ok(None);
         }
         warn!(cluster, %renewed, "the claim of another replica has expired");

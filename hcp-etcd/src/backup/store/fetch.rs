@@ -48,6 +48,7 @@ impl BackupStore {
         backup: &Backup,
         output: &mut (impl AsyncWrite + Unpin + Send),
     ) -> Result<(), BackupError> {
+        self.signatures.warn_if_ignored();
         let file = backup.snapshot_file();
         match &backup.encoded {
             None => self.download(&file, output).await,
@@ -185,12 +186,14 @@ impl BackupStore {
         valid: Duration,
     ) -> Result<Secret, BackupError> {
         let refused = |problem: &str| BackupError::Config(problem.to_owned());
-        let signer = self.signer.as_ref().ok_or_else(|| refused("only S3 has URLs"))?;
+        let signer =
+            self.signer.as_ref().ok_or_else(|| refused("only S3 stores support presigned URLs"))?;
         if self.unstored_backup(&backup.cluster).is_some_and(|fold| fold.file == backup.file) {
             return Err(refused("a local fold has no URL"));
         } else if valid > URL_LIFE {
-            return Err(refused("a URL lasts 7 days at most"));
+            return Err(refused("a presigned URL can be valid for at most 7 days"));
         }
+        self.signatures.warn_if_ignored();
         let path: StorePath = self.folder.parts().chain(backup.path().parts()).collect();
         let url = self.ask("sign", &path, signer.signed_url(Method::GET, &path, valid)).await?;
         Ok(Secret::new(url))

@@ -83,7 +83,9 @@ impl BackupStore {
     /// # Errors
     /// [`BackupError::Store`] if the store cannot list its files, or if another attempt may read a manifest.
     pub async fn listing(&self, cluster: &str) -> Result<Listing, BackupError> {
-        let mut listing = self.find(cluster).await?.into_listing()?;
+        let found = self.find(cluster).await?;
+        self.signatures.notice(&found.files);
+        let mut listing = found.into_listing()?;
         listing.backups.extend(self.unstored_backup(cluster).cloned());
         Ok(listing)
     }
@@ -122,6 +124,7 @@ impl BackupStore {
     #[doc(hidden)]
     pub async fn list(&self, cluster: &str) -> Result<Vec<Backup>, BackupError> {
         let mut found = self.find(cluster).await?;
+        self.signatures.notice(&found.files);
         found.backups.extend(self.unstored_backup(cluster).cloned());
         let is_fatal = |error: &BackupError| !matches!(error, BackupError::NewerFormat { .. });
         found.errors.into_iter().find(is_fatal).map_or(Ok(found.backups), Err)
@@ -137,6 +140,7 @@ impl BackupStore {
             return Ok(Some(fold.clone()));
         }
         let files = self.files(cluster).await?;
+        self.signatures.notice(&files);
         let mut paths = manifests(&files);
         let Some(path) = paths.find(|path| stem_of(path) == id.split('-').next()) else {
             return Ok(None);
@@ -146,7 +150,7 @@ impl BackupStore {
             return Ok(None);
         };
         if !is_complete(&backup.snapshot_file(), &files) {
-            let problem = "is missing or cut".to_owned();
+            let problem = "is missing or truncated".to_owned();
             return Err(BackupError::Damaged { object: backup.path().to_string(), problem });
         }
         let mut backup = self.without_lost_attachment(backup, &files);
@@ -212,7 +216,7 @@ impl BackupStore {
                 // Another process has pruned it since the listing.
                 Ok(None) => {}
                 Err(error) => {
-                    warn!(%error, "this backup does not count");
+                    warn!(%error, "this backup is unusable, and is ignored");
                     flawed.push(entry(None, flaw_of(&error)));
                     errors.push(error);
                 }
@@ -279,7 +283,7 @@ fn flaw_of(error: &BackupError) -> Flaw {
 fn is_complete(file: &StoredFile, listed: &[ObjectMeta]) -> bool {
     let is_complete = entry_of(&file.path, listed).is_some_and(|found| found.size == file.size);
     if !is_complete {
-        warn!(file = %file.path, "missing or cut; this file of a backup does not count");
+        warn!(file = %file.path, "this file of a backup is missing or truncated, so the backup is ignored");
     }
     is_complete
 }

@@ -47,7 +47,7 @@ impl BackupStore {
         let path = acceptance_path(cluster);
         entry_of(&path, files)?;
         let read = self.record(&path, files).await;
-        read.inspect_err(|error| warn!(%error, "this acceptance of lost data does not count"))
+        read.inspect_err(|error| warn!(%error, "this record of an accepted data loss is unusable, and is ignored"))
             .ok()?
     }
 

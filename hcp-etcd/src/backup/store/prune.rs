@@ -224,13 +224,15 @@ impl BackupStore {
                 && Some(attached) != history.first()
                 && let Err(error) = self.verify(attached).await
             {
-                warn!(%error, "the backups with attachments before this one stay");
+                warn!(%error, "older backups with attachments are kept, because this backup could not be verified");
                 old.retain(|backup| !backup.has_attachment());
             }
             match verified {
                 Ok(()) => replaced.extend(old),
                 Err(error) if age == 0 => return Err(error),
-                Err(error) => warn!(%error, "the backups before this one stay"),
+                Err(error) => {
+                    warn!(%error, "older backups are kept, because this backup could not be verified")
+                }
             }
         }
         Ok(replaced)

@@ -62,7 +62,7 @@ impl BackupStore {
         let Some(bytes) = self.small_listed(path, listed).await? else { return Ok(None) };
         let mut lines = bytes.splitn(2, |byte| *byte == b'\n');
         let [json, signature] = [(); 2].map(|()| lines.next().unwrap_or_default());
-        let unreadable = |_| damaged(path, "is no record of this program");
+        let unreadable = |_| damaged(path, "is not a valid record of this program");
         let Envelope { format, path: own, record } =
             serde_json::from_slice(json).map_err(unreadable)?;
         if format > FORMAT {

@@ -27,7 +27,7 @@ impl BackupStore {
             Ok(Some(run)) => run,
             Ok(None) => return Ok((number, None)),
             Err(error @ (BackupError::Damaged { .. } | BackupError::Signature { .. })) => {
-                warn!(target: "hcp_etcd::unchecked", %error, "this record of a restore does not count");
+                warn!(target: "hcp_etcd::unchecked", %error, "this record of a restore is unusable, and is ignored");
                 return Ok((number, None));
             }
             Err(error) => return Err(error),

@@ -143,7 +143,9 @@ impl BackupStore {
                 Ok(proof) => coverage.last_proof = proof,
                 Err(error) if error.is_retryable() => return Err(error),
                 // The span then ends with its last segment.
-                Err(error) => warn!(%error, "the last proof of the recorder does not count"),
+                Err(error) => {
+                    warn!(%error, "the recorder's last progress record is unusable, and is ignored")
+                }
             }
         }
         for ObjectMeta { location, .. } in files {

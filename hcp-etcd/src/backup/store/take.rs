@@ -90,7 +90,7 @@ impl BackupStore {
         if let Err(error @ BackupError::Snapshot(_)) = &snapshot
             && let Ok((other, _)) = source(&observation, &diagnosis, Some(from))
         {
-            warn!(%error, %other, "a member gave no good snapshot; asking another one");
+            warn!(%error, %other, "a member sent no valid snapshot; trying another member");
             (from, snapshot) = (other, receive(other).await);
         }
         let (snapshot, crc, sent) = snapshot?;

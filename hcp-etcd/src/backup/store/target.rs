@@ -220,7 +220,7 @@ impl Search<'_, '_> {
             }
             Cause::NoSpan => self.coverage.no_span(Moment::Time(time)),
             Cause::NotListening { last_good } => not_recorded(
-                format!("no recorder was listening at {time}, so its revision is unknown"),
+                format!("no recorder was running at {time}, so its revision is unknown"),
                 Some(last_good),
             ),
         };

@@ -45,7 +45,8 @@ pub(super) async fn check(etcd: &HostedEtcd) -> Result<StatefulSet, SetRestoreEr
 }
 
 fn reasons(layout: &Layout<'_>, service: Option<&Service>) -> Vec<String> {
-    const BY_HAND: &str = "stop it in its own way, and restore each volume as on a host";
+    const BY_HAND: &str =
+        "stop etcd as its operator or chart requires, and restore each volume as on a host";
     let has_peers = layout.pods().len() > 1;
     let of_repair = layout.obstacles(service).into_iter().filter_map(|obstacle| match obstacle {
         RepairObstacle::Script => Some(format!("a script or the image starts etcd, and may change its data; {BY_HAND}")),

@@ -181,7 +181,7 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
         let failed =
             |source| RecoveryError::Api { member: member.clone(), step: step.name(), source };
         let outdated = || {
-            let message = "the observation no longer supports this call";
+            let message = "the state of the cluster has changed, so this step is no longer safe";
             failed(ApiError::new(step.name(), member.clone(), ApiErrorKind::Replan, message))
         };
         let via = healthy_others(diagnosis, member).next().map(|m| m.name.clone());
@@ -273,7 +273,7 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
         let process = diagnosed.and_then(|m| m.process.as_ref());
         if let Some(ProcessObservation { data_id, .. }) = process {
             let contents = self.supervisor.compare(member, data_id, &file).await?;
-            info!(%member, ?contents, "data compared with the snapshot");
+            info!(%member, contents = %serde_json::json!(contents), "data compared with the snapshot");
             self.shelf.note(data_id, contents, self.clock.now());
         }
         Ok(())
@@ -309,11 +309,14 @@ fn has_begun(member: &MemberName, step: &Step, turn: &Turn) -> bool {
 /// Returns the names and peer URLs of all members, which a joining member needs.
 fn initial_cluster(turn: &Turn) -> Result<Vec<(MemberName, String)>, &'static str> {
     let membership = turn.diagnosis.membership.as_ref().filter(|m| m.proved);
-    let membership = membership.ok_or("no proved member list to join; look again")?;
+    let membership = membership.ok_or(
+        "no quorum has confirmed the member list that the new member would join; try again",
+    )?;
     let mut cluster = Vec::with_capacity(membership.members.len());
     for listed in &membership.members {
         let diagnosed = turn.diagnosis.members.iter().find(|m| m.id == Some(listed.id));
-        let name = diagnosed.ok_or("the member list changed; look again")?.name.clone();
+        let name =
+            diagnosed.ok_or("the member list has changed meanwhile; try again")?.name.clone();
         cluster.extend(listed.peer_urls.iter().map(|url| (name.clone(), url.clone())));
     }
     Ok(cluster)

@@ -163,7 +163,7 @@ fn a_private_key_in_the_wrong_place_is_not_repeated() {
         (text.parse::<Recipients>().unwrap_err().to_string(), "line 3 is no public key"),
         (secret[..70].parse::<Identities>().unwrap_err().to_string(), "line 1 is no private key"),
         ("# nobody\n".parse::<Recipients>().unwrap_err().to_string(), "there is no public key"),
-        (Identities::read(secret).unwrap_err().to_string(), "as the name of a file"),
+        (Identities::read(secret).unwrap_err().to_string(), "where a file name is expected"),
         (format!("{key:?}"), "age1"),
     ] {
         assert!(shown.contains(expected) && !shown.contains(&secret[20..40]), "{shown}");

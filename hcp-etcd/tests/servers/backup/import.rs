@@ -120,7 +120,7 @@ async fn a_digest_is_checked_whatever_follows_it() {
 #[tokio::test]
 async fn a_cut_or_foreign_file_is_refused() {
     for length in [20_000, 20_480, 20_481, SNAPSHOT.len() - 1] {
-        is_refused(&SNAPSHOT[..length], "cut or damaged").await;
+        is_refused(&SNAPSHOT[..length], "truncated or damaged").await;
     }
     is_refused(&[DATABASE, &[0; 32]].concat(), "SHA-256 mismatch").await;
     for foreign in [&b""[..], b"<Error>AccessDenied</Error>", &[7; 10_240]] {

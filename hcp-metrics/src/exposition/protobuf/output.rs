@@ -16,7 +16,7 @@ pub(super) struct Output {
     pub(super) own: Draft,
     /// The families that the rules have made of the input's family.
     others: Vec<Draft>,
-    /// The encoded families that had no more room in `others`.
+    /// The families that were encoded early, because `others` had reached its size limit.
     closed: Vec<u8>,
     target: Vec<(String, String)>,
     /// The labels of the target, encoded.

@@ -374,7 +374,7 @@ impl OneRule<'_> {
     ) -> Result<(), A::Error> {
         if !matches!(slot, Given::Nothing) {
             let message = "the key is repeated".to_owned();
-            return Err(self.0.fail(message, "remove one of them"));
+            return Err(self.0.fail(message, "remove one of the duplicate keys"));
         }
         *slot = map.next_value::<Option<T>>()?.map_or(Given::Null, Given::Value);
         Ok(())

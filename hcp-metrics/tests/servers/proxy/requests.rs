@@ -89,7 +89,7 @@ fn a_configuration_that_cannot_be_served_names_the_place_and_the_remedy() {
         ),
         (
             serve("c", vec![one().with_label("a", "1").with_label("a", "2")]),
-            "cannot have the label `a`; add it only once",
+            "cannot have the label `a`; add the label only once",
         ),
         (serve("c", vec![one().with_label("", "1")]), "cannot have the label ``; use a valid name"),
         (

@@ -176,11 +176,11 @@ fn files_that_cannot_be_used_are_named_with_a_remedy() {
         (ServerTls::from_files(&one.certificate, &missing), "cannot read the key file"),
         (
             ServerTls::from_files(&one.key, &one.certificate),
-            "holds a private key and no certificate; swap the two back",
+            "holds a private key and no certificate; the certificate and the key may be swapped; check both paths",
         ),
         (
             ServerTls::from_files(&one.certificate, &two.certificate),
-            "holds a certificate and no private key; swap the two back",
+            "holds a certificate and no private key; the certificate and the key may be swapped; check both paths",
         ),
         (
             ServerTls::from_files(&one.certificate, &two.key),

@@ -92,7 +92,7 @@ async fn retire_replica_sets(
     let retire = |name: String| async move {
         let deleted = sets.delete(&name, &DeleteParams::orphan()).await;
         // The stop works without this permission. It then also has to kill the replacements.
-        let warn = |error: &kube::Error| tracing::warn!(target: LOG_TARGET, name, %error, "a ReplicaSet stays");
+        let warn = |error: &kube::Error| tracing::warn!(target: LOG_TARGET, name, %error, "an old ReplicaSet could not be deleted");
         deleted.inspect_err(warn).ok().map(|_| name)
     };
     let requests: Vec<_> = names.into_iter().map(retire).collect();

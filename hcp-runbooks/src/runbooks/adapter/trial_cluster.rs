@@ -69,7 +69,9 @@ async fn verdict(
         match obstacle(&trial) {
             None if gates.iter().all(|gate| is_true(&trial, gate)) => return Ok(None),
             None if begun.elapsed() > VERDICT_TIMEOUT => {
-                return Ok(Some("it has not looked at a paused copy for five minutes".to_owned()));
+                return Ok(Some(
+                    "it has not reconciled a paused trial cluster within five minutes".to_owned(),
+                ));
             }
             None => failing_since = None,
             Some(problem) => {

@@ -89,7 +89,7 @@ fn misplaced(object: &Value, location: &Location, agents: Option<&str>) -> Optio
 fn overreach(object: &Value) -> Option<&'static str> {
     let spec = &object["spec"];
     if object["kind"] == "Service" {
-        return (!items(&spec["externalIPs"]).is_empty()).then_some("takes over foreign addresses");
+        return (!items(&spec["externalIPs"]).is_empty()).then_some("claims external IP addresses");
     } else if object["kind"] != "StatefulSet" {
         return None;
     }
@@ -167,7 +167,7 @@ mod tests {
 - [cluster.x-k8s.io/v1beta1, Machine, clusters-other, {}, does not belong]
 - [cluster.x-k8s.io/v1/../.., Machine, clusters-prod, {}, no valid name]
 - [agent-install.openshift.io/v1beta1, Agent, hosts, {}, does not belong]
-- [v1, Service, clusters-prod, {externalIPs: [192.0.2.1]}, foreign addresses]
+- [v1, Service, clusters-prod, {externalIPs: [192.0.2.1]}, external IP addresses]
 - [apps/v1, StatefulSet, clusters-prod, {template: {spec: {volumes: [{name: a, secret: {}}], securityContext: {runAsUser: 1001}}}}, '']
 - [apps/v1, StatefulSet, clusters-prod, {template: {spec: {volumes: [{name: a, hostPath: {path: /}}]}}}, not its own]
 - [apps/v1, StatefulSet, clusters-prod, {volumeClaimTemplates: [{spec: {volumeName: other}}]}, not its own]

@@ -41,7 +41,7 @@ pub(crate) fn compare_sites(sides: Sides<'_>, stops: Stops) -> Decision<Forecast
         (false, _) => {}
     }
     if cluster.encryption["type"] == "kms" {
-        let cause = "only an API server on the destination can try it".to_owned();
+        let cause = "only an API server on the destination can test the KMS".to_owned();
         found.risks.push(Risk::NotChecked { what: "the access to the KMS", cause });
     }
     room(sides, etcd, &mut found)?;

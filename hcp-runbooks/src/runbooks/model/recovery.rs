@@ -128,7 +128,7 @@ const OBSTACLES: &[(&str, Change<World>)] = &[
     ("newest-backup-lacks-data", |world| add_backup(world, |backup| backup.revision = 1)),
     ("several-clusters", |world| add_backup(world, |backup| backup.openshift_id = Some("other".into()))),
     ("newer-manifest", |world| world.views.sites[DESTINATION].flawed_backups.push(samples::flawed(2020, &json!({ "id": "newer-format", "format": 9 })))),
-    ("newest-backup-in-doubt: missing or cut", |world| world.views.sites[DESTINATION].flawed_backups.push(samples::flawed(2099, &json!({ "id": "snapshot-lost" })))),
+    ("newest-backup-in-doubt: missing or truncated", |world| world.views.sites[DESTINATION].flawed_backups.push(samples::flawed(2099, &json!({ "id": "snapshot-lost" })))),
     ("", |world| world.views.sites[DESTINATION].flawed_backups.push(samples::flawed(2020, &json!({ "id": "snapshot-lost" })))),
     ("key-not-in-backup", |world| *world.views.sites[SOURCE].key_obstacle = Some(Refusal::KeyNotInBackup { key: "key-1".into() })),
     ("data-newer: 4.19.0", |world| upgrade_after_backup(world, "4.19.0")),

@@ -59,7 +59,7 @@ fn lose_member(run: &mut Restore) {
 const OBSTACLES: &[(&str, Change)] = &[
     ("no-backup", |run| run.source().backups.clear()),
     ("newer-manifest", |run| run.source().flawed_backups.push(samples::flawed(2020, &json!({ "id": "newer-format", "format": 9 })))),
-    ("newest-backup-in-doubt: missing or cut", |run| run.source().flawed_backups.push(samples::flawed(2099, &json!({ "id": "snapshot-lost" })))),
+    ("newest-backup-in-doubt: missing or truncated", |run| run.source().flawed_backups.push(samples::flawed(2099, &json!({ "id": "snapshot-lost" })))),
     ("", |run| run.source().flawed_backups.push(samples::flawed(2020, &json!({ "id": "snapshot-lost" })))),
     ("foreign-backup", |run| run.source().backups[0].cluster = "clusters/other".into()),
     ("no-replicas", |run| run.source().workload(API_SERVER).replicas = 0),
@@ -208,7 +208,7 @@ const DETOURS: &[(Step, Option<&str>, Change)] = &[
         preparer.pod.has_ended = true;
         preparer.pod.failure = Some("has failed: no space".into());
     }),
-    (StopServers, Some("have passed the revision"), |run| {
+    (StopServers, Some("have reached a higher revision"), |run| {
         run.world.hidden[SOURCE].data.revision = run.state.revision;
         run.world.show_data(SOURCE);
     }),

@@ -81,7 +81,7 @@ pub(super) fn time_left(
 ) -> Option<(Duration, Refusal)> {
     let left =
         Duration::try_from(deadline(state, choices)?.duration_since(now)).unwrap_or_default();
-    let cause = format!("step {} is still at work", state.number_of(state.step()));
+    let cause = format!("step {} is still running", state.number_of(state.step()));
     Some((left.max(ATTEMPT_TIMEOUT), Refusal::OutageTooLong { cause }))
 }
 

@@ -34,7 +34,9 @@ impl Unplaced {
             Self::VolumeLost { .. } => {
                 "bring the node back; or keep the old volume, and give the member a new one"
             }
-            Self::NoNode | Self::Rejected(_) => "add a node or a volume that fits, or make room",
+            Self::NoNode | Self::Rejected(_) => {
+                "add a node or a volume that fits, or free resources on a node"
+            }
         }
     }
 

@@ -3,7 +3,9 @@
 use hcp_core::jiff::Timestamp;
 
 use super::placement::{Unplaced, fence};
-use super::remedy::{ANEW, BY_HAND, Change, GIVE_UP, Remedy, TOUCH_NOTHING};
+use super::remedy::{
+    ANEW, BY_HAND, Change, GIVE_UP, PLATFORMS, Remedy, STUCK_RECOVERY, TOUCH_NOTHING,
+};
 use super::text::reasons;
 use crate::GitOps;
 use crate::NextAction::{
@@ -46,12 +48,12 @@ reasons! {
     ClusterRecreated = "cluster-recreated" {
         place: "Lease {namespace}/hcp-runbook",
         problem: "a run on a deleted HostedCluster of this name is not finished",
-        remedy: "delete Lease {namespace}/hcp-runbook to give it up",
+        remedy: "delete Lease {namespace}/hcp-runbook to abandon that run",
     }
     AnotherRun = "another-run" {
         place: "Lease {namespace}/hcp-runbook",
         problem: "another run has begun in {namespace}",
-        remedy: "plan again to see it",
+        remedy: "plan again to see the other run",
         next: [Wait],
     }
     RunEnded = "run-ended" {
@@ -89,7 +91,7 @@ reasons! {
     Unchecked { cause: String } = "unchecked" {
         place: "HostedCluster {cluster}",
         problem: "one check could not be made: {cause}",
-        remedy: "plan again when this works",
+        remedy: "remove the cause, and plan again",
         next: [Wait],
     }
 
@@ -141,7 +143,7 @@ reasons! {
     EtcdScaled { side: Side, replicas: i32, members: i32 } = "etcd-scaled" {
         place: "StatefulSet {namespace}/etcd on the {side}",
         problem: "StatefulSet {namespace}/etcd has {replicas} replicas for {members} members",
-        remedy: "scale it to {members} first, even if the pods do not get ready",
+        remedy: "scale the StatefulSet to {members} first, even if the pods do not get ready",
     }
     EtcdSharded { side: Side, name: String } = "etcd-sharded" {
         place: "StatefulSet {namespace}/{name} on the {side}",
@@ -214,7 +216,7 @@ reasons! {
     NodeSilent { side: Side, node: String, pods: String } = "node-silent" {
         place: "Node {node} on the {side}",
         problem: "node {node} does not answer, so its pods cannot be stopped: {pods}",
-        remedy: "bring it back; or make sure that it is switched off, and confirm that",
+        remedy: "bring the node back; or make sure that the node is switched off, and confirm that it is off",
         commands: fence(cluster, node),
     }
     CannotStartAgain { name: String, cause: Unplaced, remedy: &'static str } = "cannot-start-again" {
@@ -295,19 +297,19 @@ reasons! {
     }
     OtherSides = "other-sides" {
         place: "the two clients",
-        problem: "{cluster} is being moved between other sides",
+        problem: "{cluster} is being moved between two other management clusters",
         remedy: "to resume or undo that move, name the same source and destination as at its \
             start",
     }
     OnlyOnDestination = "only-on-destination" {
         place: "HostedCluster {cluster}",
         problem: "only the destination has {cluster}",
-        remedy: "its move has ended, or the sides are swapped",
+        remedy: "the move has already finished, or the source and the destination are swapped",
     }
     NoSuchCluster = "no-such-cluster" {
         place: "HostedCluster {cluster}",
-        problem: "neither side has {cluster}",
-        remedy: "check the name and the two clients",
+        problem: "neither the source nor the destination has {cluster}",
+        remedy: "check the name and both contexts",
     }
     OnBothSides = "on-both-sides" {
         place: "Lease {namespace}/hcp-runbook on the source",
@@ -337,13 +339,13 @@ reasons! {
     HostAttached { host: String } = "host-attached" {
         place: "{host} on the source",
         problem: "{cluster} cannot move: Metal3 controls {host}, and would do so from both sides",
-        remedy: "give it the annotation baremetalhost.metal3.io/detached until the move has ended",
+        remedy: "give the host the annotation baremetalhost.metal3.io/detached until the move has ended",
     }
     HostTaken { host: String } = "host-taken" {
         place: "{host} on the destination",
         problem: "the destination has {host} already",
-        remedy: "find out who has put it there; do not delete it before you have protected the \
-            host, as docs/PLATFORMS.md says",
+        remedy: "find out who has created that object; do not delete the object before you have protected the host, \
+            as {PLATFORMS} says",
     }
     NoAgentNamespace { agents: String } = "no-agent-namespace" {
         place: "Namespace {agents} on the destination",
@@ -358,33 +360,33 @@ reasons! {
     AddressesStay { cause: String } = "addresses-stay" {
         place: "HostedCluster {cluster} on the source",
         problem: "nodes and users would not find {cluster} after the move: {cause}",
-        remedy: "repair this, or state that you point DNS at the destination yourself",
+        remedy: "remove the cause, or state that you point DNS at the destination yourself",
         next: [MoveAddressesByHand],
     }
     DestinationRefuses { problem: String } = "destination-refuses" {
         place: "the HyperShift operator on the destination",
         problem: "the operator of the destination would not start {cluster}: {problem}; no API \
             was stopped for this",
-        remedy: "repair the cause and try again, or undo the move; leave out the trial if only \
-            its copy is affected",
+        remedy: "repair the cause and try again, or undo the move; leave out the trial if only the trial cluster is \
+            affected",
         next: [Undo, SkipTrial],
     }
     ReleaseInstalling = "release-installing" {
         place: "HostedCluster {cluster} on the source",
         problem: "{cluster} cannot move: a release is being installed",
-        remedy: "wait for the end",
+        remedy: "wait until that change has finished, and plan the move again",
         next: [Wait],
     }
     ReleasePending { wanted: String } = "release-pending" {
         place: "HostedCluster {cluster} on the source",
         problem: "{cluster} cannot move: its spec asks for {wanted}, which is not installed",
-        remedy: "wait for that, or take the change back",
+        remedy: "wait until that release is installed, or revert the change of the spec",
         next: [Wait],
     }
     KeyRotating = "key-rotating" {
         place: "HostedCluster {cluster} on the source",
         problem: "{cluster} cannot move: its encryption key is being rotated",
-        remedy: "wait for the end",
+        remedy: "wait until that change has finished, and plan the move again",
         next: [Wait],
     }
     NoHostName { service: String } = "no-host-name" {
@@ -396,7 +398,7 @@ reasons! {
     UnknownVersion { error: String } = "unknown-version" {
         place: "HostedCluster {cluster} on the source",
         problem: "{cluster} cannot move: {error}",
-        remedy: "wait until its status has a version",
+        remedy: "wait until the status of the HostedCluster has a version",
         next: [Wait],
     }
     UnsupportedVersion { version: String, oldest: String, newest: String }
@@ -404,13 +406,13 @@ reasons! {
         place: "the HyperShift operator on the destination",
         problem: "{cluster} cannot move: it has version {version}, and the operator of the \
             destination only supports {oldest} to {newest}",
-        remedy: "update one of them first",
+        remedy: "upgrade the hosted cluster or the destination's operator first",
     }
     OlderOperator { source: String, destination: String } = "older-operator" {
         place: "the HyperShift operator on the destination",
         problem: "{cluster} cannot move: the operator of the destination ({destination}) is older \
             than that of the source ({source}), and may drop fields that it does not know",
-        remedy: "update it first",
+        remedy: "upgrade the destination's operator first",
     }
     NoSupportedVersions = "no-supported-versions" {
         place: "ConfigMap hypershift/supported-versions on the destination",
@@ -422,7 +424,7 @@ reasons! {
     BadSupportedVersions { error: String } = "bad-supported-versions" {
         place: "ConfigMap hypershift/supported-versions on the destination",
         problem: "ConfigMap hypershift/supported-versions on the destination: {error}",
-        remedy: "restart the operator, which writes it",
+        remedy: "restart the operator, which writes the ConfigMap",
     }
     OperatorDown { side: Side } = "operator-down" {
         place: "Deployment hypershift/operator on the {side}",
@@ -438,20 +440,20 @@ reasons! {
     PoolRollsOut { pool: String } = "pool-rolls-out" {
         place: "NodePool {pool} on the source",
         problem: "NodePool {pool} is rolling out a change",
-        remedy: "wait for the end; if the rollout is stuck, repair or delete the Machine that is \
+        remedy: "wait until the rollout has finished; if the rollout is stuck, repair or delete the Machine that is \
             not ready",
         next: [Wait],
     }
     Unsettled { object: String } = "unsettled" {
         place: "{object} on the source",
         problem: "{object} is being created or deleted",
-        remedy: "wait for the end, or repair it",
+        remedy: "wait until the creation or deletion has finished, or repair the object",
         next: [Wait],
     }
     AlreadyPaused { object: String } = "already-paused" {
         place: "{object} on the source",
         problem: "somebody has paused {object}",
-        remedy: "unpause it first",
+        remedy: "find out who needs the pause, and unpause the object first",
     }
     RootNameTaken { object: String } = "root-name-taken" {
         place: "{object} on the destination",
@@ -461,15 +463,15 @@ reasons! {
     NamespaceTaken = "namespace-taken" {
         place: "Namespace {namespace} on the destination",
         problem: "the destination has a namespace {namespace} already",
-        remedy: "if it has the Lease hcp-runbook, another move uses it; otherwise, look what it \
-            holds, and delete it",
+        remedy: "if the namespace has the Lease hcp-runbook, another move uses it; otherwise, check its contents, \
+            and delete the namespace",
     }
     NameTaken { object: String } = "name-taken" {
         place: "{object} on the destination",
         problem: "the destination has another {object}",
-        remedy: "look whose it is, then give both the same data, or rename or remove it; if a \
-            tool writes its data, stop that first; one with the annotation hcp/run may be \
-            left from an earlier move",
+        remedy: "find out who owns the object on the destination; then give both objects the same data, or rename or \
+            remove that object; if a tool writes its data, stop the tool first; an object with the annotation \
+            hcp/run may be left from an earlier move",
     }
     OwnedByNeighbour { object: String, owner: String } = "owned-by-neighbour" {
         place: "{object} on the destination",
@@ -490,13 +492,13 @@ reasons! {
     KeyMissing { secret: String } = "key-missing" {
         place: "{secret} on the source",
         problem: "the source lacks {secret}, which spec.secretEncryption names",
-        remedy: "create it again, with the same key",
+        remedy: "create the Secret again, with the same key",
     }
     NestedCluster { side: Side, name: String } = "nested-cluster" {
         place: "HostedCluster {namespace}/{name} on the {side}",
         problem: "the move would delete namespace {namespace}, which contains HostedCluster {name}",
-        remedy: "do not delete it, because its operator would delete what the running cluster \
-            needs; clean up a twin on the source, or else {BY_HAND}",
+        remedy: "do not delete that HostedCluster, because its operator would delete what the running cluster needs; \
+            clean up a twin on the source, or else {BY_HAND}",
         next: [CleanUp],
     }
 
@@ -530,9 +532,8 @@ reasons! {
         place: "HostedCluster {cluster} on the {side}",
         problem: "somebody has created another {cluster} (UID {uid}) in namespace {namespace}, \
             which this run would remove",
-        remedy: "take that cluster away to continue; if its spec.infraID is that of the cluster \
-            that moves, pause it and remove its finalizers first, or its operator deletes \
-            what the running cluster needs",
+        remedy: "remove the new HostedCluster to continue; if its spec.infraID is that of the cluster that moves, \
+            pause it and remove its finalizers first, or its operator deletes what the running cluster needs",
     }
     SmallTemplate { size: String, needed: u64 } = "small-template" {
         place: "StatefulSet {namespace}/etcd on the source",
@@ -598,13 +599,13 @@ reasons! {
         place: "Machine {namespace}/{name} on the {side}",
         problem: "the cluster works without the {side}, but only the {side} knows Machine \
             {namespace}/{name}",
-        remedy: "drain and end its computer ({provider_id}), remove the finalizers of the \
-            Machine, delete it, and try again",
+        remedy: "drain its node, terminate its instance ({provider_id}), remove the finalizers of the Machine, \
+            delete it, and try again",
     }
     FinalizersKept { object: String, finalizers: String } = "finalizers-kept" {
         place: "{object}",
-        problem: "a webhook keeps the finalizers {finalizers} on {object}, so its controller would \
-            end what the cluster still needs",
+        problem: "a webhook keeps the finalizers {finalizers} on {object}, so its controller would delete what the \
+            cluster still needs",
         remedy: "exempt this object from the webhook, and try again",
     }
     ObjectContended { object: String } = "object-contended" {
@@ -623,12 +624,12 @@ reasons! {
         place: "Namespace {namespace} on the {side}",
         problem: "namespace {namespace} on the {side} has persistent volumes of the cluster's \
             users ({count}, such as {claim}), which no backup of hcp has",
-        remedy: "save them with OADP (Velero), delete these claims yourself, and try again",
+        remedy: "save these volumes with OADP (Velero), delete these claims yourself, and try again",
     }
     HubMissing = "hub-missing" {
         place: "the hub of MCE or ACM",
         problem: "this move has marked the ManagedCluster of {cluster}, and does not find it now",
-        remedy: "name the same hub as at its start",
+        remedy: "name the same hub as when the move began",
         next: [GiveHub],
     }
     OutageTooLong { cause: String } = "outage-too-long" {
@@ -639,9 +640,9 @@ reasons! {
     }
     WentBack { cause: String } = "went-back" {
         place: "HostedCluster {cluster} on the destination",
-        problem: "the move of {cluster} has gone back by itself, and the source serves again with \
-            all writes; the reason was: {cause}",
-        remedy: "repair this, and begin a new move",
+        problem: "the move of {cluster} was undone automatically, and the source serves again with all writes; the \
+            reason was: {cause}",
+        remedy: "remove the cause, and begin a new move",
     }
 
     // The undo of a move
@@ -660,19 +661,18 @@ reasons! {
     TooLateToUndo = "too-late-to-undo" {
         place: "Lease {namespace}/hcp-runbook on the source",
         problem: "the last step has begun, and may have removed parts of the source",
-        remedy: "run the move to its end, then move the cluster back",
+        remedy: "finish the move, then move the cluster back",
     }
     MembersNotReady { ready: i32 } = "members-not-ready" {
         place: "StatefulSet {namespace}/etcd on the source",
         problem: "only {ready} pods of etcd in {namespace} on the source are ready, and all must \
             get the data back",
-        remedy: "repair the others first, or resume the move",
+        remedy: "repair the other members first, or resume the move",
     }
     TooLateToGiveUp = "too-late-to-give-up" {
         place: "StatefulSet {namespace}/etcd on the source",
-        problem: "the source already gets the data of the destination",
-        remedy: "undo without giving up the destination, or abandon the undo; if neither \
-            can end, {BY_HAND}",
+        problem: "the undo has begun to restore the destination's data on the source",
+        remedy: "undo without giving up the destination, or abandon the undo; if neither can finish, {BY_HAND}",
         next: [AbandonUndo],
     }
     BackupUnreadable { backup: String, error: String } = "backup-unreadable" {
@@ -686,7 +686,7 @@ reasons! {
     WritesDuringUndo = "writes-during-undo" {
         place: "StatefulSet {namespace}/etcd on the destination",
         problem: "the data of {cluster} have changed during the undo",
-        remedy: "if an API server runs without a pod, end it; then undo again",
+        remedy: "if an API server runs without a pod, stop its process; then undo again",
     }
     DestinationLacksData = "destination-lacks-data" {
         place: "StatefulSet {namespace}/etcd on the destination",
@@ -725,19 +725,19 @@ reasons! {
         place: "the store",
         problem: "the store has no backup under the name {cluster} with the OpenShift id of this \
             cluster",
-        remedy: "check the store; if its list of backups has the right one, name it",
+        remedy: "check the store; if its list of backups has the right backup, choose that backup by its id",
         next: [NameBackup],
     }
     UnknownBackup { id: String } = "unknown-backup" {
         place: "the store",
         problem: "the store has no backup {id:?} of {cluster}",
-        remedy: "check the store, and name one from its list",
+        remedy: "check the store, and choose an id from its list of backups",
         next: [NameBackup],
     }
     ForeignBackup { name: String, its_id: String, id: String } = "foreign-backup" {
         place: "the store",
         problem: "the backup is of {name} (OpenShift id {its_id}), not of {cluster} ({id})",
-        remedy: "choose one of this cluster",
+        remedy: "choose a backup of this cluster",
         next: [NameBackup],
     }
     NewestBackupLacksData { fuller: String, newest: String } = "newest-backup-lacks-data" {
@@ -767,7 +767,7 @@ reasons! {
     BackupAndMoment = "backup-and-moment" {
         place: "the choices of the run",
         problem: "the request names both a backup and a moment",
-        remedy: "leave one of them out",
+        remedy: "choose either a backup or a moment",
     }
     FoldDiffers { backup: String } = "fold-differs" {
         place: "the store",
@@ -780,18 +780,18 @@ reasons! {
         place: "{namespace}/{name}",
         problem: "{name} in {namespace} has no replicas, so it is unknown how many it must have \
             afterwards",
-        remedy: "scale it up first",
+        remedy: "scale that workload up first",
     }
     RestoreUnfinished { backup: String } = "restore-unfinished" {
         place: "Lease {namespace}/hcp-runbook",
         problem: "a restore of {cluster} from {backup} is not finished",
-        remedy: "resume it without naming a backup, undo it, or {ANEW}",
+        remedy: "resume that restore without naming a backup, undo it, or {ANEW}",
         next: [Undo, RestoreAnew],
     }
     RestoreForgotten { backup: String, since: Timestamp } = "restore-forgotten" {
         place: "Lease {namespace}/hcp-runbook",
         problem: "a restore from {backup} was begun at {since:.0}, and is still in its first step",
-        remedy: "name the right backup, or undo that restore",
+        remedy: "choose a backup by its id, or undo that restore",
         next: [NameBackup, Undo],
     }
     EtcdChanged = "etcd-changed" {
@@ -804,7 +804,7 @@ reasons! {
     RestoreReplaced = "restore-replaced" {
         place: "Lease {namespace}/hcp-runbook",
         problem: "another restore has replaced this one",
-        remedy: "plan again to see it",
+        remedy: "plan again to see the other run",
     }
     RestoreBeingUndone = "restore-being-undone" {
         place: "Lease {namespace}/hcp-runbook",
@@ -821,9 +821,8 @@ reasons! {
     }
     RestoredDataWritten { since: Timestamp } = "restored-data-written" {
         place: "StatefulSet {namespace}/etcd",
-        problem: "the restore of {since:.0} has put its data in place, and they have got writes \
-            since",
-        remedy: "repair the API servers and run again to close it; to restore once more, {ANEW}",
+        problem: "the restore of {since:.0} has put its data in place, and etcd has received writes since",
+        remedy: "repair the API servers and run again to finish the restore; to restore once more, {ANEW}",
         next: [RestoreAnew],
     }
     RestoreOutdated { since: Timestamp, remedy: Remedy } = "restore-outdated" {
@@ -841,7 +840,7 @@ reasons! {
     ReplacementHasNoUndo = "replacement-has-no-undo" {
         place: "Lease {namespace}/hcp-runbook",
         problem: "this restore replaces another one, and cannot be undone",
-        remedy: "run it to its end, or {ANEW}",
+        remedy: "finish this restore, or {ANEW}",
         next: [RestoreAnew],
     }
     RestoreComplete = "restore-complete" {
@@ -853,8 +852,8 @@ reasons! {
         place: "StatefulSet {namespace}/etcd",
         problem: "etcd in {namespace} had no quorum before this restore, so members without data \
             might start an empty cluster",
-        remedy: "run the restore to its end, or {ANEW}; each volume keeps its old data in \
-            data.before-…; if etcd has healed, {BY_HAND}",
+        remedy: "finish the restore, or {ANEW}; each volume keeps its old data in data.before-…; if etcd has healed, \
+            {BY_HAND}",
         next: [RestoreAnew],
     }
     WritesCannotBeSaved = "writes-cannot-be-saved" {
@@ -881,7 +880,7 @@ reasons! {
 
     // Backups and their way to the members
     NoUrl = "no-url" {
-        place: "the way of the data",
+        place: "the delivery of the backup",
         problem: "members can download only a plain backup in S3",
         remedy: "send the backup through the API server",
         next: [DeliverThroughApiServer],
@@ -909,7 +908,7 @@ reasons! {
         place: "the store",
         problem: "the store has backups of several clusters with the name {cluster} (OpenShift \
                   ids {ids})",
-        remedy: "name the right backup",
+        remedy: "choose a backup by its id",
         next: [NameBackup],
     }
     ArchiveOverreaches { object: String, problem: &'static str } = "archive-overreaches" {
@@ -954,8 +953,8 @@ reasons! {
     }
     MirrorDiffers { pools: String, image: String } = "mirror-differs" {
         place: "Deployment hypershift/operator on the destination",
-        problem: "the destination names the release's images otherwise ({image}), so it would \
-            replace the nodes of {pools} during the move",
+        problem: "the destination uses other names for the release's images ({image}), so it would replace the nodes \
+            of {pools} during the move",
         remedy: "give both operators the same --registry-overrides, and wait for the rollout",
     }
     NoPrivatePlatform { platform: String } = "no-private-platform" {
@@ -971,13 +970,13 @@ reasons! {
     Contested { what: String, other: String } = "contested" {
         place: "the destination",
         problem: "{other} also needs {what}",
-        remedy: "recover one of the two at another site",
+        remedy: "recover one of the two clusters at another site",
     }
     SeveralSites { sites: String } = "several-sites" {
         place: "the store",
         problem: "the clusters come from several management clusters, and some may still run: \
             {sites}",
-        remedy: "name the one that is lost",
+        remedy: "name the management cluster that is lost",
         next: [NameSite],
     }
     SourceRecords { time: Timestamp } = "source-records" {
@@ -988,14 +987,14 @@ reasons! {
     ClusterExists { is_deleted: bool } = "cluster-exists" {
         place: "HostedCluster {cluster} on the destination",
         problem: "the destination has {cluster} already",
-        remedy: "if it is being deleted, wait for the end; to give it older data, restore it in \
+        remedy: "if that cluster is being deleted, wait until it is gone; to give it older data, restore it in \
                  place",
         next: wait_if(*is_deleted),
     }
     RecoveryUnfinished { backup: String } = "recovery-unfinished" {
         place: "Lease {namespace}/hcp-runbook",
         problem: "a recovery from {backup} is not finished",
-        remedy: "resume it without naming a backup, or undo it",
+        remedy: "resume that recovery without naming a backup, or undo it",
         next: [Undo],
     }
     RecoveryBeingUndone = "recovery-being-undone" {
@@ -1008,14 +1007,12 @@ reasons! {
         place: "HostedCluster {cluster} on the destination",
         problem: "{cluster} has started on the destination, and may have new writes that an undo \
                   would lose",
-        remedy: "run the recovery to its end, or see \"If a recovery cannot end\" in \
-                 docs/RECOVER.md",
+        remedy: "finish the recovery, or {STUCK_RECOVERY}",
     }
     ClusterAppeared = "cluster-appeared" {
         place: "HostedCluster {cluster} on the destination",
         problem: "somebody has created {cluster} during its recovery, perhaps Argo CD",
-        remedy: "stop that tool, do not delete the cluster, and see \"If a recovery cannot end\" \
-                 in docs/RECOVER.md",
+        remedy: "stop that tool, do not delete the cluster, and {STUCK_RECOVERY}",
     }
     SourceRuns { time: Timestamp } = "source-runs" {
         place: "the store",
@@ -1033,7 +1030,7 @@ reasons! {
     MachinesGone { machines: String } = "machines-gone" {
         place: "Namespace {namespace} on the destination",
         problem: "somebody has deleted {machines}, so the pools would create new machines",
-        remedy: "if you want that, go on without their nodes",
+        remedy: "if you want new machines, go on without the old nodes",
         next: [LeaveSilentNodes],
     }
 

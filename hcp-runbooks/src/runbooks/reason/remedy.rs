@@ -3,19 +3,31 @@
 use std::fmt;
 use std::sync::Arc;
 
+use hcp_etcd::ManualPage;
 use hcp_etcd::backup::Backup;
 
 use crate::NextAction;
 
 pub(super) const RESTART_DNS: &str =
     "kubectl -n hypershift rollout restart deployment/external-dns";
-pub(super) const BY_HAND: &str = "see \"Rescue by hand\" in docs/RESCUE.md";
+pub(super) const BY_HAND: See = See("Rescue by hand", ManualPage("RESCUE"));
+pub(super) const STUCK_RECOVERY: See = See("If a recovery cannot end", ManualPage("RECOVER"));
+pub(super) const PLATFORMS: ManualPage = ManualPage("PLATFORMS");
 pub(super) const ANEW: &str = "replace this restore by a new one, and name its backup";
 pub(super) const GIVE_UP: &str = "undo and give up the destination, which loses all writes there";
 pub(super) const TOUCH_NOTHING: &str = "do not unpause, start or delete anything yet, because \
     another management cluster may serve the same nodes";
 const GIVE_UP_SOURCE: &str =
     "go on and give up the source, which loses its writes that the destination lacks";
+
+/// A reference to a heading of the manual.
+pub(super) struct See(&'static str, ManualPage);
+
+impl fmt::Display for See {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "see \"{}\" in {}", self.0, self.1)
+    }
+}
 
 /// The way in which an object differs from what a run expects.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -114,7 +126,7 @@ impl fmt::Display for Remedy {
             ),
             Self::NoWayBack(forward) => write!(
                 f,
-                "a start of the source would end or forget machines, so there is no way back; \
+                "a start of the source would delete machines or lose track of them, so there is no way back; \
                  {forward}, or {BY_HAND}"
             ),
             Self::GiveUpDestination => f.write_str(GIVE_UP),
@@ -128,7 +140,7 @@ impl fmt::Display for Remedy {
             }
             Self::FinishUndoOrGiveUpSource => write!(f, "finish the undo; or {GIVE_UP_SOURCE}"),
             Self::WriteReleaseBack(images) => {
-                write!(f, "write {images} back, and upgrade after the move")
+                write!(f, "set {images} in the spec again, and upgrade after the move")
             }
             Self::WriteEncryptionBack => f.write_str(
                 "undo the move, and begin again when the new key is in use; if the cluster was \
@@ -159,12 +171,22 @@ impl fmt::Display for Remedy {
                 "save the volume of each member that does not answer, which may still have the \
                  data; then {ANEW}"
             ),
-            Self::RecoverAgain => f.write_str("undo the recovery, and begin again; if that is refused, see \"If a recovery cannot end\" in docs/RECOVER.md"),
-            Self::EnlargeClaim(size) => write!(f, "enlarge it: set its spec.resources.requests.storage to {size}Gi"),
-            Self::DeleteOldData(pod) => write!(f, "delete the data of earlier restores, /var/lib/data.before-* and data.restored-* in pod {pod}"),
-            Self::UndoRestore => f.write_str("undo it, and plan again if you still need a restore"),
+            Self::RecoverAgain => write!(
+                f,
+                "undo the recovery, and begin again; if that is refused, {STUCK_RECOVERY}"
+            ),
+            Self::EnlargeClaim(size) => {
+                write!(f, "enlarge the claim: set its spec.resources.requests.storage to {size}Gi")
+            }
+            Self::DeleteOldData(pod) => write!(
+                f,
+                "delete the data of earlier restores, /var/lib/data.before-* and data.restored-* in pod {pod}"
+            ),
+            Self::UndoRestore => {
+                f.write_str("undo that restore, and plan again if you still need a restore")
+            }
             Self::CloseRestore => {
-                write!(f, "unpause the cluster and run again to close it, or {ANEW}")
+                write!(f, "unpause the cluster and run again to finish that restore, or {ANEW}")
             }
         }
     }

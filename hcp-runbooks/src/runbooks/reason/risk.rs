@@ -16,8 +16,7 @@ reasons! {
     MajorityLost { members: String } = "majority-lost" {
         place: "StatefulSet {namespace}/etcd",
         problem: "no running node reaches the volumes of {members}, so the start of etcd will wait",
-        remedy: "bring a node back, or follow the commands that this step prints; delete no claim \
-            before",
+        remedy: "bring a node back, or follow the commands that this step prints; do not delete any claim until then",
     }
     StartDenied { side: Side, name: String, answer: String } = "start-denied" {
         place: "{namespace}/{name} on the {side}",
@@ -57,12 +56,12 @@ reasons! {
     NoDefaultClass = "no-default-storage-class" {
         place: "the destination",
         problem: "etcd names no storage class, and the destination has no default one",
-        remedy: "mark one as the default, or create volumes without a class",
+        remedy: "mark a StorageClass as the default, or create volumes without a class",
     }
     EndpointStays = "endpoint-stays" {
         place: "the network of the nodes",
         problem: "on Azure, an existing private endpoint keeps pointing at the old site",
-        remedy: "delete it before the control plane starts",
+        remedy: "delete the private endpoint before the control plane starts",
     }
     PoolsRoll { pools: String } = "pools-roll" {
         place: "Deployment hypershift/operator on the destination",
@@ -72,17 +71,17 @@ reasons! {
     MachinesOutdated { machines: String } = "machines-outdated" {
         place: "the store",
         problem: "the data have no ready Node for {machines}, so the recovery may wait for ever",
-        remedy: "when the other nodes have reported, go on without these",
+        remedy: "when the other nodes have reported, go on without the missing nodes",
     }
     NoOidcBucket = "no-oidc-bucket" {
         place: "Deployment hypershift/operator on the destination",
         problem: "the destination has no OIDC bucket, so its operator will report an error",
-        remedy: "install it with the --oidc-storage-provider-s3 flags of the source",
+        remedy: "install the operator with the --oidc-storage-provider-s3 flags of the source",
     }
     OidcBucketDiffers { issuer: String, bucket: String } = "oidc-bucket-differs" {
         place: "HostedCluster {cluster}",
         problem: "the IAM roles trust {issuer}, but the destination uploads to the bucket {bucket}",
-        remedy: "keep the old bucket; if its documents are gone, copy those of the new one there",
+        remedy: "keep the old bucket; if its documents are gone, copy the documents of the new bucket into the old bucket",
     }
     DnsStaysCached { lifetime: SignedDuration } = "dns-stays-cached" {
         place: "Deployment hypershift/external-dns on the destination",
@@ -94,7 +93,7 @@ reasons! {
     EndpointReplaced = "endpoint-replaced" {
         place: "the network of the nodes",
         problem: "the destination replaces the private endpoint, and no test has covered that",
-        remedy: "try it with a test cluster first",
+        remedy: "move a test cluster first",
     }
     ReleaseDiffers { saved: String, running: String } = "release-differs" {
         place: "HostedCluster {cluster}",
@@ -146,16 +145,16 @@ reasons! {
     QuotaOverdrawn { quota: String, resource: String } = "quota-overdrawn" {
         place: "ResourceQuota {namespace}/{quota}",
         problem: "ResourceQuota {quota} is exceeded for {resource}, so stopped pods may not return",
-        remedy: "raise it first",
+        remedy: "raise the quota first",
     }
     OwnerMayUnpause { owner: GitOps, objects: String } = "owner-may-unpause" {
         place: "HostedCluster {cluster}",
         problem: "{owner} owns {objects}, and may remove the pause",
-        remedy: "let it ignore spec.pausedUntil, or switch off its sync for this run",
+        remedy: "make that tool ignore spec.pausedUntil, or switch off its sync for this run",
     }
     KeyRotates = "key-rotates" {
         place: "HostedCluster {cluster}",
-        problem: "the encryption key is being rotated, and the operator drops the old one at the end",
+        problem: "the encryption key is being rotated, and the operator drops the old key when the rotation ends",
         remedy: "if the API serves, wait for the end of the key rotation",
     }
     JobsRepeat { jobs: String } = "jobs-repeat" {
@@ -165,12 +164,12 @@ reasons! {
     NodesOrphaned { nodes: String } = "nodes-orphaned" {
         place: "the hosted cluster {cluster}",
         problem: "the restored data have Nodes without a Machine: {nodes}",
-        remedy: "delete those whose instances are gone, unless a cloud controller does",
+        remedy: "delete the Nodes whose instances are gone, unless a cloud controller does",
     }
     AuditEventsLost = "audit-events-lost" {
         place: "HostedCluster {cluster}",
         problem: "the fast stop loses the audit events that the webhook has not received yet",
-        remedy: "to keep them, stop the API servers gracefully, which takes 70 seconds",
+        remedy: "to keep the audit events, stop the API servers gracefully, which takes 70 seconds",
         next: [StopGracefully],
     }
     PartsBroken { names: String } = "parts-broken" {

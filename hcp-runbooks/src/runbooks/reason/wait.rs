@@ -36,8 +36,8 @@ reasons! {
     }
     ChangeReverted { side: Side, change: String } = "change-reverted" {
         place: "Namespace {namespace} on the {side}",
-        problem: "a change on the {side} has not lasted ({change})",
-        remedy: "if this goes on, stop the tool that takes it back",
+        problem: "a change on the {side} was reverted ({change})",
+        remedy: "if this goes on, stop the tool that reverts the change",
     }
 
     // Operators
@@ -80,7 +80,7 @@ reasons! {
     }
     ClusterUnseen { side: Side } = "cluster-unseen" {
         place: "HostedCluster {cluster} on the {side}",
-        problem: "the operator has not looked at the cluster yet",
+        problem: "the operator has not reconciled the cluster yet",
     }
     RoutesMissing = "routes-missing" {
         place: "Namespace {namespace} on the source",
@@ -88,17 +88,17 @@ reasons! {
     }
     AddressesCannotFollow { cause: String } = "addresses-cannot-follow" {
         place: "HostedCluster {cluster} on the destination",
-        problem: "the routes of the source cannot go yet: {cause}",
-        remedy: "repair this, or state that you point DNS at the destination yourself",
+        problem: "the routes of the source cannot be deleted yet: {cause}",
+        remedy: "remove the cause, or state that you point DNS at the destination yourself",
         next: [MoveAddressesByHand],
     }
     AddonMustPass = "addon-must-pass" {
         place: "the hub of MCE or ACM",
-        problem: "the ManagedCluster keeps its shield for a minute, so that MCE does not delete it",
+        problem: "the ManagedCluster keeps its deletion protection for a minute, so that MCE does not delete it",
     }
     GoingBack { cause: String } = "going-back" {
         place: "HostedCluster {cluster} on the destination",
-        problem: "the move goes back now: {cause}",
+        problem: "the move is being undone now: {cause}",
     }
     // The old control-plane namespace is being deleted, but something holds it.
     NamespaceRemains { side: Side, conditions: String } = "namespace-remains" {
@@ -109,17 +109,17 @@ reasons! {
     // Pods
     PodsMustEnd { side: Side, pods: String } = "pods-must-end" {
         place: "Namespace {namespace} on the {side}",
-        problem: "{pods} must end",
+        problem: "{pods} must terminate",
     }
     PodsDoNotEnd { side: Side, pods: String } = "pods-do-not-end" {
         place: "Namespace {namespace} on the {side}",
-        problem: "{pods} must end",
+        problem: "{pods} must terminate",
         remedy: "if a node is dead, switch it off, and delete its pod with --force",
     }
     NodeMustBeOff { side: Side, node: String, pods: String } = "node-must-be-off" {
         place: "Node {node} on the {side}",
-        problem: "node {node} does not answer, so its pods do not end: {pods}",
-        remedy: "bring it back; or make sure that it is switched off, and confirm that",
+        problem: "node {node} does not answer, so its pods do not terminate: {pods}",
+        remedy: "bring the node back; or make sure that the node is switched off, and confirm that it is off",
         commands: fence(cluster, node),
     }
     PodUnplaced { name: String, cause: Unplaced, remedy: &'static str } = "pod-unplaced" {
@@ -140,7 +140,7 @@ reasons! {
     }
     PodsOutdated { side: Side } = "pods-outdated" {
         place: "StatefulSet {namespace}/etcd on the {side}",
-        problem: "pods of etcd must start anew",
+        problem: "waiting for the pods of etcd to restart",
     }
     PodsNotReady { side: Side, name: String, ready: i32, replicas: i32, problems: String }
     = "pods-not-ready" {
@@ -153,7 +153,7 @@ reasons! {
     }
     ScriptRuns { side: Side, problems: String } = "script-runs" {
         place: "StatefulSet {namespace}/etcd on the {side}",
-        problem: "hcp-restore has not ended{problems}",
+        problem: "the init container hcp-restore has not finished{problems}",
     }
     StepGivenUp { cause: String } = "step-given-up" {
         place: "StatefulSet {namespace}/etcd",
@@ -200,12 +200,12 @@ reasons! {
     }
     AlarmInBackup { side: Side } = "alarm-in-backup" {
         place: "StatefulSet {namespace}/etcd on the {side}",
-        problem: "an alarm was raised when the backup was taken, and must end",
+        problem: "an alarm was raised when the backup was taken, and must be disarmed",
     }
     EtcdAlarm { side: Side, table: String } = "etcd-alarm" {
         place: "StatefulSet {namespace}/etcd on the {side}",
         problem: "etcd has an alarm, and refuses writes",
-        remedy: "remove the cause, and disarm it",
+        remedy: "remove the cause, and disarm the alarm",
         details: "{table}",
     }
     EtcdDown { side: Side, table: String } = "etcd-down" {
@@ -224,12 +224,12 @@ reasons! {
     = "members-unhealthy" {
         place: "StatefulSet {namespace}/etcd on the {side}",
         problem: "{healthy} of {members} members of etcd are healthy",
-        remedy: "repair the others",
+        remedy: "repair the other members",
         details: "{table}",
     }
     HistoryHidden { side: Side, remedy: Remedy } = "history-hidden" {
         place: "StatefulSet {namespace}/etcd on the {side}",
-        problem: "etcd on the {side} does not tell this program if it has new writes",
+        problem: "etcd on the {side} does not answer this program, so it cannot be checked for new writes",
         remedy: "start etcd there or repair the connection, or {remedy}",
         next: remedy.actions(),
     }
@@ -249,9 +249,8 @@ reasons! {
     NodesMissing { side: Side, pool: String, ready: i64, wanted: i64 } = "nodes-missing" {
         place: "NodePool {pool} on the {side}",
         problem: "{ready} of {wanted} nodes of {pool} have found the {side}",
-        remedy: "if no more come, check DNS, the conditions of the pool, and the Machines in \
-            {namespace}: a paused one does not report its node; if a computer has died, \
-            expect fewer nodes, and go on",
+        remedy: "if no more come, check DNS, the conditions of the pool, and the Machines in {namespace}: a paused \
+            one does not report its node; if an instance has died, expect fewer nodes, and go on",
         next: [ExpectNodes],
     }
     HeartbeatMissing { side: Side, machine: String } = "heartbeat-missing" {
@@ -287,7 +286,7 @@ reasons! {
     AgentsRemain { side: Side, agents: String } = "agents-remain" {
         place: "Namespace {namespace} on the {side}",
         problem: "the Assisted Service on the {side} must forget the Agents {agents}",
-        remedy: "if this lasts, check that it runs",
+        remedy: "if this lasts, check that the Assisted Service runs",
     }
 
     // A recovery
@@ -311,12 +310,12 @@ reasons! {
     SuccessorHasNoNode { addresses: String } = "successor-has-no-node" {
         place: "HostedCluster {cluster} on the destination",
         problem: "waiting for a heartbeat of a node on the destination",
-        remedy: "if none comes in a minute, point {addresses} there",
+        remedy: "if none comes in a minute, point {addresses} at the destination",
     }
     RunUnfinished = "run-unfinished" {
         place: "Lease {namespace}/hcp-runbook on the destination",
         problem: "a move or a recovery on the destination has not ended, and may still need the source",
-        remedy: "finish it first",
+        remedy: "finish that move or recovery first",
     }
     MachineUnadopted { machine: String } = "machine-unadopted" {
         place: "Machine {namespace}/{machine} on the destination",

@@ -80,7 +80,7 @@ impl fmt::Display for Nodes {
         f.write_str(match self {
             Self::Adopted => "A node that has joined after the backup has no Machine, and shows only after a restart of its kubelet. \
                 Compare the nodes with your instances or hosts.",
-            Self::Unmanaged => "The hosts stay nodes if they reach the new API, but no Machine looks after them: the backup lacks \
+            Self::Unmanaged => "The hosts stay nodes if they reach the new API, but no Machine manages them: the backup lacks \
                 their Agents. The pools stay paused, because they would install other hosts.",
             Self::Lost => "The nodes were virtual machines on the source, and are lost with their disks. The pools stay \
                 paused: unpause them for new nodes, and delete the old Nodes.",

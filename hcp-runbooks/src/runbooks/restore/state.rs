@@ -221,7 +221,9 @@ impl RestoreState {
 
     fn note_stop_of_etcd(&mut self, now: Timestamp) {
         if self.way == Way::Prepared && self.old.highest >= Some(self.revision) {
-            self.take_detour("the old data have passed the revision of the unpacked ones".into());
+            self.take_detour(
+                "the live data have reached a higher revision than the unpacked backup".into(),
+            );
         }
         match self.way {
             Way::Prepared => self.since = now,

@@ -62,7 +62,7 @@ fn dns_problem(names: &[&String], old: &ExternalDns, new: &ExternalDns) -> Optio
                 .to_owned(),
         ),
         _ if !lost.is_empty() => Some(format!(
-            "external DNS on the source will delete {lost}, and none on the destination looks after that"
+            "external DNS on the source will delete {lost}, and no external DNS on the destination manages these names"
         )),
         ExternalDns::Installed { is_ready: false, .. } => {
             Some("external DNS on the destination has no ready pod".to_owned())
@@ -73,7 +73,7 @@ fn dns_problem(names: &[&String], old: &ExternalDns, new: &ExternalDns) -> Optio
                 .to_owned(),
         ),
         _ if !old_is_ready => Some(
-            "external DNS on the source has no ready pod, so its records would stay in the way"
+            "external DNS on the source has no ready pod, so its records would block those of the destination"
                 .to_owned(),
         ),
         ExternalDns::Absent | ExternalDns::Installed { .. } => None,

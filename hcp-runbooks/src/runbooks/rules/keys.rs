@@ -46,20 +46,21 @@ const fn way_back(
         ),
         (true, true) => (
             Some("activeKey"),
-            "this release ignores backupKey, so make it the active key again, unpaused; if the API \
+            "this release ignores backupKey, so make the missing key the active key again, unpaused; if the API \
              serves, wait for the condition EtcdDataEncryptionUpToDate. Rotate again after the restore",
         ),
         (true, false) => (
             None,
-            "this release ignores backupKey, so make it the active key in spec.secretEncryption \
+            "this release ignores backupKey, so make the missing key the active key in spec.secretEncryption \
              again; no Secret with this key was found",
         ),
-        (false, true) => {
-            (Some("backupKey"), "make it the backup key in spec.secretEncryption first")
-        }
+        (false, true) => (
+            Some("backupKey"),
+            "make the missing key the backup key in spec.secretEncryption first",
+        ),
         (false, false) => (
             None,
-            "make it the backup key in spec.secretEncryption first; no Secret with this key was found",
+            "make the missing key the backup key in spec.secretEncryption first; no Secret with this key was found",
         ),
     }
 }

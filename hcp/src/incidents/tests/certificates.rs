@@ -117,7 +117,7 @@ fn certificates_with_one_renewer_give_one_incident_that_says_which_and_when() {
             "the CA CN=ca of Secret a expires at 2026-04-20T12:00:00Z, in 50 days\n\
              HyperShift never renews a CA; plan its replacement with support",
             "the certificate CN=etcd of Secret etcd expires at 2026-03-02T12:00:00Z, in 24 h\n\
-             these expire soon too: Secret kas\nthe control-plane operator should have renewed it by now",
+             these expire soon too: Secret kas\nthe control-plane operator should have renewed the certificate by now",
         ]
     );
 }

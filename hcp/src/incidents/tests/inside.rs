@@ -88,7 +88,7 @@ fn only_the_request_of_a_node_that_still_waits_counts() {
         (vec![request("a", 2, None)], None),
         (
             vec![request("a", 17, None), request("a", 2, None)],
-            Some(("csr-2", "the node a has asked 17 min ago")),
+            Some(("csr-2", "the node a has requested a certificate 17 min ago")),
         ),
         (vec![request("a", 17, None), request("a", 2, Some("Approved"))], None),
         (

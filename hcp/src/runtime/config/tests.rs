@@ -31,7 +31,10 @@ fn a_mistake_is_refused_with_its_place_or_remedy() {
         ("store: {url: 's3://a'}", "region"),
         ("store: {url: a, region: b}", "s3://BUCKET"),
         ("{store: {url: a}, backups: [{selector: {}, whole: true}]}", "whole"),
-        ("{store: {url: a}, backups: [{selector: {}, continuous_period: 9s}]}", "only beside"),
+        (
+            "{store: {url: a}, backups: [{selector: {}, continuous_period: 9s}]}",
+            "only together with",
+        ),
         (
             "{store: {url: a}, backups: [{selector: {}, continuous: 1h, continuous_period: 2m}]}",
             "at most 1m",

@@ -198,7 +198,7 @@ impl Side {
             let value = object.to_json().map_err(|error| causes(&error))?;
             // `kubectl` writes the kind of a list after its items.
             if object.kind().is_empty() && value.get("items").is_some() {
-                return Err("the list was cut short before its kind; get the whole file".to_owned());
+                return Err("the list was truncated before its kind; get the whole file".to_owned());
             }
             // OpenShift has its own kinds `Node` and `Machine`.
             let group = text(&value["apiVersion"]).split('/').next().unwrap_or_default();

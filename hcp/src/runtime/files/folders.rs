@@ -181,7 +181,8 @@ fn finds_objects(file: &mut dyn Read, head: &mut Vec<u8>) -> io::Result<bool> {
             return Ok(true);
         }
     }
-    Ok(false)
+    // The reader of objects names a file that exceeds the limit.
+    Ok(file.limit() == 0)
 }
 
 fn shared_length(one: &Path, other: &Path) -> usize {

@@ -44,7 +44,10 @@ pub(super) async fn read(
     };
     let stream = match step(limit, connect(&found)).await {
         Ok(stream) => stream,
-        Err(error) => return Ok(Answer::NoConnection(format!("{error}; tried {found:?}"))),
+        Err(error) => {
+            let tried: Vec<_> = found.iter().map(ToString::to_string).collect();
+            return Ok(Answer::NoConnection(format!("{error}; tried {}", tried.join(", "))));
+        }
     };
     let (own, issuers) = match step(limit, presented(crypto.clone(), stream, name.clone())).await {
         Ok(chain) => chain,

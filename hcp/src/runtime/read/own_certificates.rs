@@ -55,7 +55,10 @@ pub(crate) async fn read(client: &Client, object: &HostedCluster) -> Seen<Vec<Ce
 fn host_of(entry: &Value, cluster: &HostedCluster) -> Result<String, Error> {
     let published = || Some(&*cluster.status.as_ref()?.control_plane_endpoint.as_ref()?.host);
     let name = entry["names"][0].as_str().or(cluster.spec.kube_api_server_dns_name.as_deref());
-    Ok(name.or_else(published).ok_or("a named certificate has no names")?.replacen('*', "api", 1))
+    Ok(name
+        .or_else(published)
+        .ok_or("an entry of namedCertificates has no names")?
+        .replacen('*', "api", 1))
 }
 
 async fn served(address: &str, host: &str, place: &ObjectName) -> Result<Certificate, Error> {

@@ -16,7 +16,7 @@ pub(crate) fn of_backups(
 ) -> Vec<Problem> {
     let missing = match schedule {
         Some(schedule) => overdue(newest, schedule, now),
-        None => newest.is_none().then(|| "the store has none".to_owned()),
+        None => newest.is_none().then(|| "the store has no backup of this cluster".to_owned()),
     };
     let keys = newest.into_iter().flat_map(|newest| &newest.unsaved_keys).map(|key| {
         format!("its Secrets cannot be read without the encryption key {}; take whole backups, or save the key and name it in saved_keys", key.name)
@@ -54,7 +54,11 @@ pub(crate) fn recorded_until(recording: &Recording, now: Timestamp) -> String {
 fn overdue(newest: Option<&Backup>, schedule: &Schedule, now: Timestamp) -> Option<String> {
     let due = schedule.last(now);
     schedule.is_overdue(newest.map(|newest| newest.time), now).then(|| {
-        format!("the newest is {}, and one was due {}", backup_age(newest, now), age(due, now))
+        format!(
+            "the newest backup is {}, and the next was due {}",
+            backup_age(newest, now),
+            age(due, now)
+        )
     })
 }
 
@@ -71,6 +75,6 @@ pub(crate) fn flaws(listing: &Listing) -> Option<String> {
     let first = listing.flawed.first()?;
     Some(match listing.flawed.len() - 1 {
         0 => first.to_string(),
-        more => format!("{first}; {more} more entries of the store have a flaw"),
+        more => format!("{first}; further flawed entries of the store: {more}"),
     })
 }

@@ -66,7 +66,7 @@ const fn of_reason(reason: Reason) -> &'static str {
         Reason::EtcdDegraded => "A member of etcd is not healthy",
         Reason::Paused => "The cluster has been paused",
         Reason::OperatorDown => "An operator of HyperShift does not run",
-        Reason::EtcdBlocked => "The work on etcd is blocked",
+        Reason::EtcdBlocked => "The repair or backup of etcd is blocked",
         Reason::Rollout => "The rollout does not finish",
         Reason::NodePool => "A node pool lacks nodes",
         Reason::Condition => "HyperShift reports a fault",

@@ -167,7 +167,7 @@ impl<'a> ClusterView<'a> {
     }
 
     fn rollout_problems(&self) -> Vec<Problem> {
-        const IGNORED: &str = "is not as its spec asks, and no condition says why; look at its spec.pausedUntil and its events";
+        const IGNORED: &str = "does not match its spec, and no condition says why; look at its spec.pausedUntil and its events";
         // Each new pod sets `Degraded` for a moment. It gets the grace time of other conditions.
         let is_degraded =
             matches!(&self.rollout, RolloutState::Unhealthy(why) if why.kind == DEGRADED);
@@ -219,7 +219,7 @@ impl<'a> ClusterView<'a> {
         let text = if self.has_never_served() {
             format!("the operator cannot start the control plane: {failure}")
         } else {
-            format!("the operator cannot reconcile, unless its next round succeeds: {failure}")
+            format!("the operator cannot reconcile, unless its next attempt succeeds: {failure}")
         };
         let namespace = self.cluster.namespace().unwrap_or_default();
         // An object that the spec does not name would be in the control-plane namespace.
@@ -481,6 +481,7 @@ pub(crate) fn is_ignored(pool: &NodePool, state: &RolloutState, now: Timestamp) 
 /// Describes a deletion that has taken more than an hour.
 pub(crate) fn slow_deletion(object: &impl Resource, now: Timestamp) -> Option<String> {
     let since = object.meta().deletion_timestamp.as_ref()?.0;
-    (now.duration_since(since).as_hours() > 0)
-        .then(|| format!("is being deleted since {since:.0}; look at its conditions and machines"))
+    (now.duration_since(since).as_hours() > 0).then(|| {
+        format!("has been terminating since {since:.0}; look at its conditions and machines")
+    })
 }

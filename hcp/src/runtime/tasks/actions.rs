@@ -120,7 +120,7 @@ impl Recorder {
         if let Err(refused) = self.events.try_send(event) {
             warn!(
                 event = refused.into_inner().name_any(),
-                "too many Events wait; this one is dropped"
+                "too many Events are queued; this Event is dropped"
             );
         }
     }
@@ -164,7 +164,11 @@ async fn write(client: Client, mut queue: Receiver<Event>) {
         match events.create(&PostParams::default(), &event).await {
             Err(kube::Error::Api(status)) if status.code == 409 => {}
             Err(error) => {
-                warn!(event = event.name_any(), error = causes(&error), "an Event is lost");
+                warn!(
+                    event = event.name_any(),
+                    error = causes(&error),
+                    "an Event could not be written"
+                );
             }
             Ok(_) => {}
         }

@@ -229,7 +229,8 @@ impl EtcdTask {
             () = &mut run => return Ok(()),
         }
         run.await;
-        Err("none are taken during a runbook; finish it, or undo it".into())
+        Err("no backups are taken during a restore, a move or a recovery; finish or undo that run"
+            .into())
     }
 
     /// Waits until a runbook has paused the cluster, or until none has.

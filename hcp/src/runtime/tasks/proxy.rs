@@ -77,8 +77,9 @@ impl Runtime {
                 let reading = async {
                     loop {
                         let config = timeout(REQUEST_TIMEOUT, configure()).await;
-                        let config =
-                            config.map_err(|_| "cannot be read in time; the last ones stay")?;
+                        let config = config.map_err(
+                            |_| "cannot be read in time; the previous rules stay in use",
+                        )?;
                         service.set_config(config.map_err(Into::into)?)?;
                         sleep(REREAD).await;
                     }

@@ -82,7 +82,7 @@ pub(crate) async fn supervise(
             break;
         }
         let problem = match ended {
-            Ok(Ok(())) => "has ended by itself".to_owned(),
+            Ok(Ok(())) => "has stopped unexpectedly".to_owned(),
             Ok(Err(error)) => redact::text(&causes(&*error)).into_owned(),
             Err(_) => "has panicked; the log says where".to_owned(),
         };
@@ -98,7 +98,7 @@ pub(crate) async fn supervise(
             task = scope.to_string(),
             problem,
             ?pause,
-            "a task is started again"
+            "a failed task is restarted"
         );
         report(Some(problem));
         tokio::select! {

@@ -151,7 +151,7 @@ fn each_alert_links_to_its_section_of_the_manual() {
         assert!(manual.contains(&format!("\n## {name}\n")), "{name}");
         assert_eq!(
             rule["annotations"]["runbook_url"],
-            format!("docs/ALERTS.md#{}", name.to_lowercase())
+            format!("{}#{}", hcp::etcd::ManualPage("ALERTS"), name.to_lowercase())
         );
     }
 }

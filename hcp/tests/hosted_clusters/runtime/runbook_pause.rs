@@ -31,7 +31,11 @@ async fn backups_stop_for_a_runbook_and_go_on_after_it() {
 
     let marker = json!({ "owner": "hcp-0000abcd", "since": "2026-03-01T11:00:00Z" });
     pause("true".into(), marker.to_string().into());
-    served.until(|prod| prod.to_string().contains("none are taken during a runbook")).await;
+    served
+        .until(|prod| {
+            prod.to_string().contains("no backups are taken during a restore, a move or a recovery")
+        })
+        .await;
     store.delete(&first).await.unwrap();
     pause(Value::Null, Value::Null);
     assert!(backup().await.unwrap().time > first.time);

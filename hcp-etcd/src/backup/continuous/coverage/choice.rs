@@ -130,7 +130,9 @@ impl Coverage {
             not_recorded(problem, Some(end))
         } else {
             not_recorded(
-                format!("the backup {id} is newer than all that is recorded; name it"),
+                format!(
+                    "the backup {id} is newer than all that is recorded; choose that backup by its id"
+                ),
                 None,
             )
         })
@@ -159,7 +161,7 @@ impl Coverage {
             return Ok(());
         };
         let problem = format!(
-            "etcd has lost data after {time:.3}, so its revisions have begun again; name a time"
+            "etcd has lost data after {time:.3}, so its revisions have begun again; choose a time instead of a revision"
         );
         Err(not_recorded(problem, None))
     }

@@ -33,7 +33,7 @@ impl Recorder {
             if coverage.taken().next().is_some_and(Backup::is_encrypted)
                 && !self.store.has_recipients()
             {
-                let problem = "its newest backup is encrypted, but the changes would be PLAIN; give it recipients, or take a plain backup first";
+                let problem = "its newest backup is encrypted, but the changes would be PLAIN; configure age recipients, or take a plain backup first";
                 return Err(BackupError::Config(problem.to_owned()));
             }
             let mut spans = coverage.stretches();
@@ -76,7 +76,7 @@ impl Recorder {
             Ok(last) => Ok(Start::at_end(own, last).filter(|start| self.may_begin(start, live))),
             Err(error @ BackupError::Store { .. }) => Err(error),
             Err(error) => {
-                warn!(%error, "this chain is not continued");
+                warn!(%error, "this chain of recorded changes cannot be continued");
                 Ok(None)
             }
         }
@@ -139,7 +139,11 @@ impl Recorder {
         let steps = self.memory().clock.steps;
         let taken = self.etcd.back_up(&self.store, &self.cluster).await;
         self.memory().next_base = Some(Instant::now() + self.period * PERIODS);
-        info!(hosted_cluster = self.label, is_taken = taken.is_ok(), "a new chain needs a backup");
+        info!(
+            hosted_cluster = self.label,
+            is_taken = taken.is_ok(),
+            "a new chain of recorded changes needs a new backup first"
+        );
         let base = taken?;
         self.store_step(&base, earlier).await?;
         let mut memory = self.memory();

@@ -53,7 +53,7 @@ impl Recorder {
             && is_due
             && let Err(error) = self.etcd.back_up(&self.store, &self.cluster).await
         {
-            warn!(hosted_cluster = self.label, %error, "old segments stay for lack of a new backup");
+            warn!(hosted_cluster = self.label, %error, "old segments are not deleted, because no new backup could be taken");
         }
     }
 
@@ -62,7 +62,7 @@ impl Recorder {
         let tidying =
             self.store.tidy_segments(&self.cluster, coverage, before(now, self.keep), now);
         if let Err(error) = Box::pin(tidying).await {
-            warn!(hosted_cluster = self.label, %error, "old segments stay");
+            warn!(hosted_cluster = self.label, %error, "old segments could not be deleted");
         }
     }
 

@@ -45,7 +45,12 @@ fn only_a_settled_cluster_with_names_of_its_own_can_move() {
         (named.clone(), of("KubeVirt"), "Completed", Some("virtual machines on the source")),
         (named.clone(), of("Agent"), "Completed", None),
         (node_port, of("Agent"), "Completed", None),
-        (named, of("AWS"), "Partial", Some("wait for the end")),
+        (
+            named,
+            of("AWS"),
+            "Partial",
+            Some("wait until that change has finished, and plan the move again"),
+        ),
         (route(Value::Null), of("AWS"), "Completed", Some("APIServer in spec.services")),
     ] {
         let cluster = json!({

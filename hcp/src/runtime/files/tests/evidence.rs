@@ -283,7 +283,7 @@ fn no_file_of_a_ticket_is_left_out_in_silence() {
     let down = "apiVersion: apps/v1\nkind: Deployment\nmetadata: {namespace: clusters-prod, name: kube-apiserver}";
     let commented = format!("{}{down}", "# saved for the ticket\n".repeat(9_000));
     for (name, text, expected) in [
-        ("day1/pods.yaml", "apiVersion: v1\nitems:\n- kind: Pod", "cut short"),
+        ("day1/pods.yaml", "apiVersion: v1\nitems:\n- kind: Pod", "truncated"),
         ("day1/deployments.txt", down, "critical"),
         ("day1/deployments", down, "critical"),
         ("day1/commented.txt", &commented, "critical"),

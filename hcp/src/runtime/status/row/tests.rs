@@ -246,7 +246,7 @@ fn a_daily_backup_is_missed_on_the_same_day() {
     let incomplete = "backup: its Secrets cannot be read without the encryption key key-1; take whole backups, or save the key and name it in saved_keys";
     assert_eq!(waiting.attention(), [incomplete]);
     assert_eq!(waiting.finish().problems[0].reason, Reason::BackupIncomplete);
-    let late = ["backup: the newest is 26 h ago, and one was due 2 h ago", incomplete];
+    let late = ["backup: the newest backup is 26 h ago, and the next was due 2 h ago", incomplete];
     assert_eq!(row("2026-03-02T05:01:00Z").attention(), late);
 }
 
