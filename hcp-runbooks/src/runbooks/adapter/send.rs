@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io::{self, Write as _};
+use std::sync::Arc;
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
@@ -28,7 +29,7 @@ const INBOX: &str = "/etc/restore-scratch/inbox";
 /// The size of the hash at the end of a snapshot, with which `etcdutl` checks all other bytes.
 const TRAILER: u64 = 32;
 /// The number of bytes that are compressed at once. Each piece starts a process in the pod.
-const PIECE: u64 = 2_000_000;
+const PIECE: u64 = 4_000_000;
 
 /// The part of a file that a container lacks, and the form in which it can take that part.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -120,7 +121,7 @@ async fn deal(
     mut input: DuplexStream,
     need: Need,
     body: u64,
-    queues: Vec<mpsc::Sender<Vec<u8>>>,
+    queues: Vec<mpsc::Sender<Arc<[u8]>>>,
 ) -> io::Result<Vec<u8>> {
     copy(&mut (&mut input).take(need.from), &mut sink()).await?;
     let mut rest = input.take(body - need.from);
@@ -131,6 +132,7 @@ async fn deal(
         } else if need.is_packed {
             piece = spawn_blocking(move || gzip(&piece)).await??;
         }
+        let piece = Arc::<[u8]>::from(piece);
         let sends: Vec<_> = queues.iter().map(|queue| queue.send(piece.clone())).collect();
         if join_all(sends).await.iter().all(Result::is_err) {
             return Err(io::ErrorKind::BrokenPipe.into());
@@ -158,7 +160,7 @@ async fn write_at(
     from: u64,
     bytes: &[u8],
 ) -> Result<(), Fault> {
-    let pieces = stream::iter([bytes.to_vec()]).boxed();
+    let pieces = stream::iter([Arc::from(bytes)]).boxed();
     write(container, file, Need { from, is_packed: false }, from + bytes.len() as u64, pieces).await
 }
 
@@ -172,22 +174,24 @@ async fn write(
     file: &str,
     Need { from: start, is_packed }: Need,
     end: u64,
-    pieces: BoxStream<'_, Vec<u8>>,
+    pieces: BoxStream<'_, Arc<[u8]>>,
 ) -> Result<(), Fault> {
-    let unpack = if is_packed { "gzip -dc |" } else { "" };
-    // The script in the pod removes the link when the file is complete.
+    let unpack = if is_packed { "| gzip -dc" } else { "" };
+    // The script in the pod removes the link when the file is complete. Opening the file through
+    // a descriptor cannot create it again. The first `dd` only seeks, so that `gzip` writes directly.
     let script = format!(
-        r#"while read -r length && [ -n "$length" ]; do head -c "$length"; done | {unpack}
-dd of={file} bs=1M seek={start} oflag=seek_bytes conv=notrunc,nocreat status=none
+        r#"exec 3<{file} 1<>/proc/self/fd/3
+dd seek={start} count=0 oflag=seek_bytes conv=notrunc status=none
+while read -r length && [ -n "$length" ]; do dd bs=64K count="$length" iflag=count_bytes,fullblock status=none; done {unpack}
 ! [ "$(wc -c <{file})" -lt {end} ] || ! [ -f {file} ]"#
     );
-    let pieces =
-        pieces.map(|piece| Ok([format!("{}\n", piece.len()).into_bytes(), piece].concat()));
+    let pieces = pieces.map(|piece| Ok([format!("{}\n", piece.len()).as_bytes(), &piece].concat()));
     container.upload(&script, pieces.chain(stream::iter([Ok(b"\n".to_vec())])).boxed()).await
 }
 
+/// Level 1 has fixed Huffman codes, which are longer, and slower for `gzip` to decode.
 fn gzip(bytes: &[u8]) -> io::Result<Vec<u8>> {
-    let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
+    let mut encoder = GzEncoder::new(Vec::new(), Compression::new(2));
     encoder.write_all(bytes)?;
     encoder.finish()
 }
