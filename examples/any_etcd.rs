@@ -1,5 +1,5 @@
 //! Diagnoses and backs up any etcd: `any_etcd ENDPOINT DIRECTORY [CA CERT KEY]`.
-#![expect(clippy::print_stdout, clippy::disallowed_methods, reason = "this program is the host")]
+#![expect(clippy::print_stdout, reason = "this program is the host")]
 
 use hcp_etcd::{Client, ClientOptions, Tls, backup::BackupStore};
 

@@ -27,7 +27,7 @@
 //!
 //! let diagnosis = diagnose(&observation, &History::default(), &DiagnosisPolicy::default(), now);
 //! let plan = plan(&diagnosis, None, &RecoveryPolicy::default(), now);
-//! assert!(plan.to_string().contains("etcd-2 is data-lost; it has time until"));
+//! assert!(plan.to_string().contains("etcd-2 is data-lost; waiting for it until"));
 //! # Ok::<(), serde_json::Error>(())
 //! ```
 //!

@@ -266,10 +266,11 @@ impl Shared {
             };
             anyhow::Ok(may_run.then_some(prepared))
         };
+        let (last_state, state) = tokio::sync::watch::channel(None);
         let interrupted = || {
-            Exit::Interrupted.because(format!(
-                "interrupted; if a step has begun, the cluster may be paused or down. {RESUME}"
-            ))
+            let state =
+                state.borrow().unwrap_or("if a step has begun, the cluster may be paused or down");
+            Exit::Interrupted.because(format!("interrupted; {state}. {RESUME}"))
         };
         let agreed = tokio::select! {
             biased;
@@ -305,6 +306,8 @@ impl Shared {
                     std::future::pending().await
                 };
                 let mut running = plan.run(move |progress| {
+                    // After a finished step, the next step may have stopped the API without a report.
+                    last_state.send_replace(progress.missing.and(progress.unfinished));
                     has_lease.notify_one();
                     report(progress);
                 });

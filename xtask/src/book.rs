@@ -9,7 +9,7 @@ use crate::run::{Run, on_path, path_folders};
 use crate::summary::Verdict;
 
 pub(crate) fn build() -> Result<Verdict> {
-    let mut folders: Vec<PathBuf> = path_folders().into_iter().collect();
+    let mut folders: Vec<PathBuf> = path_folders();
     for (program, package) in [("mdbook", "mdbook=0.5"), ("jq", "jq")] {
         if on_path(program).is_none() {
             match conda::install(program, &[package]) {

@@ -294,6 +294,7 @@ async fn run_or_retreat<R: Runbook>(
         step: journal.state.row().map_or("", |row| row.name),
         number: journal.state.done() + 1,
         of: journal.state.rows().len(),
+        unfinished: None,
         missing: Some(&reason.to_string()),
         reason: Some(&reason),
     });

@@ -166,7 +166,8 @@ struct Waits {
 
 impl Waits {
     fn new(step: &'static str, index: usize, of: usize) -> Self {
-        let done = Progress { step, number: index + 1, of, missing: None, reason: None };
+        let done =
+            Progress { step, number: index + 1, of, missing: None, reason: None, unfinished: None };
         let begun = Instant::now();
         Self { done, begun, last_news: begun, last: None, events_read: begun, event: None }
     }
@@ -182,6 +183,7 @@ impl Runner<'_> {
     ) -> Result<(), Fault> {
         let state = journal.state.clone();
         let mut waits = Waits::new(row.name, state.done(), state.rows().len());
+        waits.done.unfinished = Some(state.situation());
         let event = loop {
             let ended = journal.hold(timeout(self.limit(row), attempt(state.clone()))).await?;
             if let Some(event) = self.judge(ended, row, &mut waits)? {

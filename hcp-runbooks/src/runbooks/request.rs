@@ -38,7 +38,7 @@ pub struct Once(Order);
 /// newer than the backup are kept. **Read [`notes`](super::RunResult::notes) for the work that is left.**
 ///
 /// The API servers start with their newest template, so first take back a change whose rollout
-/// fails. The backup of a full etcd gives a full one. `docs/RESTORE.md` has the limits of an undo.
+/// fails. A restore frees no space in etcd. `docs/RESTORE.md` has the limits of an undo.
 pub fn restore(
     client: &Client,
     cluster: impl Display,

@@ -200,11 +200,14 @@ pub struct Progress<'a> {
 
     /// The same as `missing`, as a value.
     pub reason: Option<&'a Reason>,
+    /// The state in which an interruption during this step leaves the cluster.
+    #[serde(skip)]
+    pub unfinished: Option<&'static str>,
 }
 
 impl fmt::Display for Progress<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { step, number, of, missing, reason } = self;
+        let Self { step, number, of, missing, reason, .. } = self;
         write!(f, "[{number}/{of}] {step}: ")?;
         match reason {
             Some(reason) if f.alternate() => write!(f, "{reason:#}"),

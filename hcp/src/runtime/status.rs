@@ -29,6 +29,7 @@ mod standby;
 #[cfg(test)]
 mod tests;
 mod text;
+pub(crate) mod unfinished_run;
 pub(crate) mod usage;
 pub(crate) mod user_view;
 pub(crate) mod words;

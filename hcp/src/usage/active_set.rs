@@ -101,7 +101,7 @@ impl fmt::Display for ActiveSet {
         match &self.cluster {
             Ok(None) => {}
             Ok(Some(set)) => {
-                writeln!(f, "{name} has the set {set} of its own, which takes precedence")?
+                writeln!(f, "{name} has the set {set} of its own, which takes precedence")?;
             }
             Err(cause) => {
                 writeln!(f, "a set of {name} itself is not known: {}", Printable::new(cause))?;

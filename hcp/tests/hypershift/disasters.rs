@@ -96,7 +96,12 @@ pub(crate) async fn delete_cluster(management: &ManagementCluster, cloud: &Cloud
     until("the end of the cluster", async || {
         // The played AWS cannot delete the security group, for which this finalizer waits.
         if planes.get("prod").await.is_ok_and(|plane| plane.metadata.deletion_timestamp.is_some()) {
-            crate::bed::merge(&planes, "prod", json!({ "metadata": { "finalizers": null } })).await;
+            let patch = kube::api::Patch::Merge(json!({ "metadata": { "finalizers": null } }));
+            match planes.patch("prod", &kube::api::PatchParams::default(), &patch).await {
+                // The deletion has finished since the read.
+                Err(kube::Error::Api(status)) if status.code == 404 => {}
+                patched => drop(patched.unwrap()),
+            }
         }
         clusters.get_opt("prod").await.unwrap().is_none()
     })

@@ -2,8 +2,12 @@
 
 use anyhow::{Error, Result, ensure};
 use hcp::core::Printable;
+use hcp::core::api::HostedCluster;
+use hcp::core::pause::{MARKER_ANNOTATION, Marker};
 use hcp::etcd::backup::{Backup, BackupError, BackupStore, Flaw, Flawed, Listing, SegmentCheck};
 use hcp::events::Reason;
+use hcp::runbooks::is_runbook;
+use kube::{Api, ResourceExt as _};
 use serde_json::json;
 
 use super::each_stored;
@@ -126,6 +130,16 @@ fn as_finding(error: Error) -> Error {
     }
 }
 
+/// Each runbook keeps its cluster paused for as long as the run needs a backup.
+async fn has_unfinished_run(kube: &Kube, cluster: &str) -> Result<bool> {
+    let id = kube.id(cluster)?;
+    let clusters =
+        Api::<HostedCluster>::namespaced(kube.connect().await?.impatient(), &id.namespace);
+    let found = clusters.get_metadata(&id.name).await?;
+    let marker = found.annotations().get(MARKER_ANNOTATION).map(|text| Marker::parse(text));
+    Ok(marker.transpose()?.is_some_and(|marker| is_runbook(&marker.owner)))
+}
+
 impl Delete {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
         let (store, cluster) = (self.store.read()?, kube.stored_name(&self.cluster)?);
@@ -149,7 +163,16 @@ impl Delete {
             0 => format!("NO usable backup of {cluster} is left then."),
             others => format!("Usable backups of {cluster} that stay: {others}."),
         };
-        let plan = format!("Delete {what}\n{left} A run that uses this backup cannot go on.");
+        let runs = match has_unfinished_run(kube, &cluster).await {
+            Ok(false) => "",
+            Ok(true) => {
+                "\nWARNING: a restore, move or recovery of this cluster is unfinished, and cannot resume if it uses this backup."
+            }
+            Err(_) => {
+                "\nNot checked: whether an unfinished restore, move or recovery needs this backup."
+            }
+        };
+        let plan = format!("Delete {what}\n{left}{runs}");
         let json = json!({ "cluster": cluster, "files": files });
         if self.consent.agree(plan, &json, output).await? {
             store.delete_files_of(&cluster, &self.backup).await?;

@@ -5,6 +5,7 @@ use std::fs;
 use hcp::core::jiff::Timestamp;
 use hcp::events::{Reason, Subject, record};
 use hcp_testkit::eventually;
+use kube::api::{Patch, PatchParams};
 use serde_json::{Value, json};
 
 use super::{CHANGE_TIMEOUT, HYPERSHIFT, Site, pool};
@@ -63,13 +64,23 @@ pub(super) async fn of_backups_and_unknown_names(site: &Site<'_>) {
     assert_eq!(ends(&mut site.command("backup list backups/typo --store store -o json"), 3).0, "");
     assert_eq!(fs::read_dir(&store).unwrap().count(), 0);
 
+    let marker = json!({ "owner": "hcp-0123abcd", "since": "2027-01-01T00:00:00Z" }).to_string();
+    let paused =
+        Patch::Merge(json!({ "metadata": { "annotations": { "hcp-core/pause": marker } } }));
+    let clusters = site.objects("backups", HYPERSHIFT, "HostedCluster");
+    clusters.patch("prod", &PatchParams::default(), &paused).await.unwrap();
+
     // After a disaster, only the store knows a cluster.
     for (cluster, words) in [("backups/gone", "there is no HostedCluster"), ("backups/prod", "")] {
         ends(site.command(&format!("backup import {cluster} --store store")).arg(SNAPSHOT), 0);
         let list = backup(&format!("list {cluster} --kubeconfig missing"), 0);
         assert_eq!(backup(&format!("list {cluster}"), 0), list);
         let delete = format!("delete {cluster} --backup {}", list.split(' ').next().unwrap());
-        backup(&format!("{delete} --dry-run"), 0);
+        let plan = backup(&format!("{delete} --dry-run"), 0);
+        assert!(
+            plan.contains(if words.is_empty() { "is unfinished" } else { "Not checked" }),
+            "{plan}"
+        );
         assert!(site.reasons("backups").await.is_empty());
         let said = backup(&format!("{delete} --yes"), 0);
         assert!(said.contains(words) && said.contains("no Event") != words.is_empty(), "{said}");

@@ -50,8 +50,21 @@ async fn commands_work_on_a_real_api_server() {
     Box::pin(scale::to_zero_and_back(&site)).await;
     Box::pin(events::are_written_or_missed_aloud(&site)).await;
     Box::pin(events::of_backups_and_unknown_names(&site)).await;
+    Box::pin(status_names_a_run_without_a_pause(&site)).await;
     Box::pin(dump::of_both_clusters(&site)).await;
     Box::pin(upgrade::of_one_pool(&site)).await;
+}
+
+async fn status_names_a_run_without_a_pause(site: &Site<'_>) {
+    site.create_cluster("runs").await;
+    let journal = include_str!("../../../hcp-runbooks/tests/data/formats/journal-10.json");
+    let lease =
+        json!({ "metadata": { "name": "hcp-runbook", "annotations": { "hcp/runbook": journal } } });
+    site.create("runs-prod", "coordination.k8s.io/v1", "Lease", lease).await;
+    let status = site.run("status runs/prod", 1);
+    for words in ["a restore is unfinished (step: stop-servers)", "`hcpctl restore runs/prod`"] {
+        assert!(status.contains(words), "{status}");
+    }
 }
 
 #[test]

@@ -100,7 +100,7 @@ pub(super) async fn to_zero_and_back(site: &Site<'_>) {
     observe().await;
     site.run(&format!("{zero} --wait 0s"), 1);
     let mut waiting = site.start(&zero);
-    waiting.until("workers is scaling to to 0 nodes; machines: 1");
+    waiting.until("workers is scaling to 0 nodes; machines: 1");
     let machines = site.objects(CONTROL_PLANE, CLUSTER_API, "Machine");
     machines.delete("workers-0", &DeleteParams::default()).await.unwrap();
     assert_eq!(
@@ -112,7 +112,7 @@ pub(super) async fn to_zero_and_back(site: &Site<'_>) {
 
     // This run is killed while it waits. The next one finds no record, and still waits.
     let back = format!("{SCALE} --to previous --yes");
-    site.start(&back).until("workers is on its way to 3 nodes");
+    site.start(&back).until("workers is scaling to 3 nodes");
     assert_eq!(state().await, original);
     observe().await;
     site.run(&format!("{back} --wait 0s"), 1);
@@ -125,7 +125,7 @@ pub(super) async fn to_zero_and_back(site: &Site<'_>) {
 
     // Argo CD takes the change back.
     let mut waiting = site.start("pool scale nights/workers --to zero --wait 1m --yes");
-    waiting.until("is on its way");
+    waiting.until("is scaling to");
     let revert = Patch::Merge(json!({ "spec": { "replicas": 3 } }));
     pools.patch("workers", &PatchParams::default(), &revert).await.unwrap();
     assert!(waiting.ends(1).contains("no longer asks for 0 nodes"));

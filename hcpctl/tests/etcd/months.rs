@@ -152,12 +152,9 @@ async fn one_process_follows_members_and_credentials_and_outlasts_faults() {
     let (log, after) = (protect.log(), resources(&protect.process));
     println!("{log}\nopen files and memory: {before:?}, then {after:?}");
     assert!(after.0 <= before.0 + 6 && after.1 <= before.1 * 3 / 2);
-    assert!(
-        !log.contains("LOST DATA")
-            && !log.contains("another history")
-            && !log.contains("history differs")
-            && !log.contains("hyper::")
-    );
+    for words in ["LOST DATA", "another history", "history differs", "hyper::"] {
+        assert!(!log.contains(words), "{words}");
+    }
     let spans = ends(&mut in_bucket(&hosts, "backup list main"), 0).1;
     assert_eq!(spans.matches("recorded from").count(), 1, "{spans}");
     ends(&mut in_bucket(&hosts, "backup export main fold.db --at latest"), 0);

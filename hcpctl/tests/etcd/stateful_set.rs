@@ -182,7 +182,7 @@ async fn a_stateful_set_with_other_names_is_refused_repaired_and_accepted() {
 
     copy_certificates(&env).await;
     let status = "status --statefulset clusters-prod/kv --tls-secret renamed";
-    assert!(run(status, 3).contains(r#"has ["cert.pem", "key.pem", "root.pem"]"#));
+    assert!(run(status, 3).contains("has only [cert.pem, key.pem, root.pem]"));
     let names = "--tls-ca-name root.pem --tls-cert-name cert.pem --tls-key-name key.pem";
     run(&format!("{status} {names}"), 0);
 }

@@ -32,8 +32,8 @@ const TRANSACTIONS: usize = 8_000;
 const EVENTS_EACH: usize = 125;
 
 fn main() -> Result<(), Failure> {
-    // Snapshots are hashed with the installed provider, as in `hcpctl`.
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    // This installs the crypto provider, which then hashes the snapshots, as in `hcpctl`.
+    let _ = rustls::ClientConfig::builder();
     pin()?;
     tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(run())
 }

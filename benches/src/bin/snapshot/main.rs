@@ -29,8 +29,8 @@ const MEMORY_MB: f64 = 64.0;
 
 #[tokio::main]
 async fn main() -> Result<(), Failure> {
-    // Snapshots are hashed with the installed provider, as in `hcpctl`.
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    // This installs the crypto provider, which then hashes the snapshots, as in `hcpctl`.
+    let _ = rustls::ClientConfig::builder();
     let args: Vec<_> = std::env::args().skip(1).collect();
     if let [what @ (VERIFY | INSPECT), file] =
         [args.first(), args.get(1)].map(|arg| arg.map_or("", |arg| arg))

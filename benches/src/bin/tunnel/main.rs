@@ -29,8 +29,8 @@ const MEMORY_GOAL_MB: f64 = 100.0;
 
 #[tokio::main]
 async fn main() -> Result<(), Failure> {
-    // Snapshots are hashed with the installed provider, as in `hcpctl`.
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    // This installs the crypto provider, which then hashes the snapshots, as in `hcpctl`.
+    let _ = rustls::ClientConfig::builder();
     if let [job, directory] = &*std::env::args().skip(1).collect::<Vec<_>>() {
         return work(job, Path::new(directory)).await;
     }

@@ -466,7 +466,7 @@
     metadata: {generation: 5}
     spec: {release: {image: "quay.io/openshift-release-dev/ocp-release:4.16.11-x86_64"}}
   finds: [refusal spec-not-allowed]
-  says: write 4.16.20 back at once
+  says: set the release in the spec back to 4.16.20 at once
   steps: []
 
 - name: the way back from an older patch in the spec
@@ -734,7 +734,7 @@
   operator: ["4.20", "4.19", "4.18", "4.17", "4.16", "4.15", "4.14"]
   cluster: *back
   finds: [warning spec-not-allowed]
-  says: write 4.17.12 back at once
+  says: set the release in the spec back to 4.17.12 at once
   steps:
     - hosted cluster 4.16.20 -> 4.17.12
     - node pool prod-metal 4.16.20 -> 4.17.12
@@ -1149,7 +1149,7 @@
       Progressing: {status: "False", reason: Blocked, message: cluster version is not upgradeable}
       ClusterVersionUpgradeable: {status: "False", reason: UpdateInProgress}
   finds: [warning spec-not-allowed]
-  says: write 4.17.12 back
+  says: set the release in the spec back to 4.17.12
   steps:
     - hosted cluster 4.16.20 -> 4.17.12
     - node pool prod-metal 4.16.20 -> 4.17.12

@@ -1,4 +1,4 @@
-//! [`ClockStep`]: the true order of chains and backups, where their times tell another one.
+//! [`ClockStep`]: the true order of chains and backups, where their timestamps mislead.
 
 use std::collections::BTreeMap;
 

@@ -231,7 +231,7 @@ impl BackupStore {
                 Ok(()) => replaced.extend(old),
                 Err(error) if age == 0 => return Err(error),
                 Err(error) => {
-                    warn!(%error, "older backups are kept, because this backup could not be verified")
+                    warn!(%error, "older backups are kept, because this backup could not be verified");
                 }
             }
         }

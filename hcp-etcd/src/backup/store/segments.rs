@@ -144,7 +144,7 @@ impl BackupStore {
                 Err(error) if error.is_retryable() => return Err(error),
                 // The span then ends with its last segment.
                 Err(error) => {
-                    warn!(%error, "the recorder's last progress record is unusable, and is ignored")
+                    warn!(%error, "the recorder's last progress record is unusable, and is ignored");
                 }
             }
         }

@@ -4,6 +4,7 @@ use std::process::Stdio;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use hcp_etcd::backup::{AzureConfig, BackupStore, Backups, GcsConfig};
+use hcp_etcd::{Clock as _, SystemClock};
 use hcp_testkit::KubeFault::Before;
 use hcp_testkit::{Harm, S3Server, find_asset};
 use hmac::{Hmac, KeyInit as _, Mac as _};
@@ -87,7 +88,7 @@ async fn backups_are_taken_read_and_pruned_in_azurite() {
 }
 
 async fn create_container(url: &str) {
-    let date = jiff::Timestamp::now().strftime("%a, %d %b %Y %H:%M:%S GMT").to_string();
+    let date = SystemClock.now().strftime("%a, %d %b %Y %H:%M:%S GMT").to_string();
     let text = format!(
         "PUT{}x-ms-date:{date}\n/account/account/backups\nrestype:container",
         "\n".repeat(12)

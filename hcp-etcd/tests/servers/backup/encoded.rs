@@ -110,7 +110,7 @@ async fn each_encoding_gives_the_snapshot_back_and_notices_damage() {
         let (mut smaller, mut copy) = (backup.clone(), Vec::new());
         smaller.size = 1000;
         let error = store.copy_to(&smaller, &mut copy).await.unwrap_err().to_string();
-        assert!(error.contains("more than its 1000 bytes") && copy.len() <= 1000, "{error}");
+        assert!(error.contains("exceed the expected 1000 bytes") && copy.len() <= 1000, "{error}");
 
         let file = directory.path().join(PROD).join(&backup.file);
         let good = fs::read(&file).unwrap();

@@ -73,7 +73,7 @@ fn a_configuration_that_cannot_be_served_names_the_place_and_the_remedy() {
         (serve("", vec![]), "the component name `` cannot"),
         (
             serve("c", vec![target("https://one/metrics")]),
-            "target one of component `c` has the scheme https without TLS settings; add them",
+            "target one of component `c` has the scheme https without TLS settings; add TLS settings",
         ),
         (
             serve("c", vec![one(), one()]),
@@ -85,7 +85,7 @@ fn a_configuration_that_cannot_be_served_names_the_place_and_the_remedy() {
         ),
         (
             serve("c", vec![one().with_label("__name__", "x")]),
-            "target one:80 of component `c` cannot have the label `__name__`; remove it",
+            "target one:80 of component `c` cannot have the label `__name__`; remove the label",
         ),
         (
             serve("c", vec![one().with_label("a", "1").with_label("a", "2")]),

@@ -117,5 +117,5 @@ fn export(directory: &Path) {
         .args(["--target-dir", concat!(env!("CARGO_TARGET_TMPDIR"), "/exporters")])
         .current_dir(directory)
         .status();
-    assert!(status.unwrap().success());
+    assert!(status.expect("cargo starts").success());
 }

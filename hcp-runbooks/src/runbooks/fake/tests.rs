@@ -262,7 +262,7 @@ async fn a_running_message_is_one_line_and_names_its_pods() {
         messages.insert(status.message);
     }
     assert!(messages.iter().all(|message| !message.contains('\n')), "{messages:#?}");
-    let names_pods = |message: &String| message.contains("etcd-0, etcd-1, etcd-2 must end");
+    let names_pods = |message: &String| message.contains("etcd-0, etcd-1, etcd-2 must terminate");
     assert!(messages.iter().any(names_pods), "{messages:#?}");
 }
 

@@ -107,7 +107,7 @@ const DURING_RESTORE: &[(Step, Direction, &str, Change)] = &[
     (ForbidRepairs, RUN, "", |run| *run.source().recovery_job = RecoveryJob::Active),
     (ForbidRepairs, RUN, "recovery-job-runs",
         |run| *run.source().recovery_job = RecoveryJob::Stopping),
-    (StopServers, RUN, "restore-outdated: undo it", age),
+    (StopServers, RUN, "restore-outdated: undo that restore", age),
     (StopServers, RUN, "restore-outdated: unpause", |run| {
         run.state.attempts = 1;
         age(run);

@@ -41,7 +41,7 @@ pub(crate) fn choose(
     if let Some(begun) = begun {
         let is_other = named.is_some_and(|named| named.file != begun.backup.file);
         refuse_each(
-            is_other.then(|| Refusal::RecoveryUnfinished { backup: begun.backup.to_string() }),
+            is_other.then(|| Refusal::RecoveryUnfinished { backup: begun.backup.id().to_owned() }),
         )?;
         return Ok(begun.clone());
     }

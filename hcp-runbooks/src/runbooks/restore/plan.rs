@@ -84,7 +84,7 @@ pub(crate) fn plan(
                 state.stamp(site.now);
                 with_workers(state, site)
             } else if named.is_some_and(|named| *named != *begun.backup) {
-                refuse(Refusal::RestoreUnfinished { backup: begun.backup.to_string() })
+                refuse(Refusal::RestoreUnfinished { backup: begun.backup.id().to_owned() })
             } else {
                 Ok(begun.clone())
             }
@@ -93,7 +93,7 @@ pub(crate) fn plan(
             if earlier.is_stale(site.now) {
                 // The caller may have forgotten the old run, so no default is safe.
                 return refuse(Refusal::RestoreForgotten {
-                    backup: earlier.backup.to_string(),
+                    backup: earlier.backup.id().to_owned(),
                     since: earlier.since,
                 });
             }

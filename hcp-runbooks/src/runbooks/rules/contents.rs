@@ -18,7 +18,8 @@ pub(crate) fn of_cluster(site: Site<'_>) -> Decision<Vec<ObjectId>> {
     if cluster.meta().is_deleted {
         return refuse(Refusal::NotWhole { state: "is being deleted", may_pass: false });
     } else if site.lease()?.is_some() {
-        let state = "has an unfinished move, restore or recovery";
+        let state =
+            "has an unfinished move, restore or recovery, which must be resumed or undone first";
         return refuse(Refusal::NotWhole { state, may_pass: true });
     }
     all_of([keys_exist(site, cluster), workloads::etcd_has_no_shards(site)])?;

@@ -11,7 +11,7 @@ use hcp_etcd::backup::{BackupStore, Listing};
 use hcp_etcd::kube::Access;
 use hcp_etcd::{Clock as _, SystemClock};
 use hcp_nodepool::diagnosis::Diagnosis;
-use kube::Client;
+use kube::{Api, Client};
 use serde_json::json;
 use tokio::time::timeout;
 
@@ -22,6 +22,7 @@ use crate::runtime::Error;
 use crate::runtime::cluster::Cluster;
 use crate::runtime::status::observation::Details;
 use crate::runtime::status::retries::{OF_LOAD_BALANCERS, OF_POOLS};
+use crate::runtime::status::unfinished_run::{JOURNAL_LEASE, UnfinishedRun};
 use crate::runtime::status::user_view::expected_nodes;
 use crate::runtime::status::{ClusterObservation, ProblemStatus, Seen, operands};
 
@@ -49,18 +50,30 @@ impl Inspection {
             let actions = async { Ok(events::read(&client, &cluster).await?) };
             let mut outside =
                 ClusterObservation::new(Arc::clone(&seen.cluster), seen.pools.clone());
-            let (listing, actions, diagnoses, ()) = tokio::join!(
+            let (run, listing, actions, diagnoses, ()) = tokio::join!(
+                self.run(&client, &cluster).boxed(),
                 listing.boxed(),
                 self.within(2, actions),
                 self.add_inside(&client, &cluster, seen).boxed(),
                 self.add_outside(&client, &cluster, &mut outside).boxed(),
             );
+            seen.reports.run = run;
             seen.secrets = outside.secrets;
             seen.served = outside.served;
             seen.remnants = outside.remnants;
             seen.address = outside.address;
             seen.reports.details = Some(Arc::new(Details { listing, diagnoses, actions }));
         })
+    }
+
+    /// The page leaves the journal out, because the basic role of `serve` may not read it.
+    async fn run(&self, client: &Client, cluster: &Cluster) -> Seen<Option<Box<UnfinishedRun>>> {
+        if !self.reads_user_view {
+            return Seen::NotAsked;
+        }
+        let leases = Api::namespaced(client.clone(), &cluster.control_plane);
+        let lease = self.within(1, async { Ok(leases.get_opt(JOURNAL_LEASE).await?) }).await;
+        lease.map(|lease| UnfinishedRun::of(lease.as_ref()?, &cluster.id).map(Box::new))
     }
 
     /// Reads the parts that need the hosted API. Returns the diagnoses of the pools that wait.

@@ -51,6 +51,7 @@ fn depth(problem: &Problem, is_in_runbook: bool) -> u8 {
         (
             ProblemKind::PullSecret
             | ProblemKind::HeldMachines
+            | ProblemKind::UnfinishedRun
             | ProblemKind::Incident(Topic::Certificate { .. } | Topic::Space | Topic::FullVolume),
             _,
         ) => 1,

@@ -11,6 +11,7 @@ pub(super) fn of(problem: &Problem) -> String {
     }
     match (&problem.kind, &problem.scope, &problem.root) {
         (ProblemKind::HeldMachines, ..) => "A restore has left Machines paused".to_owned(),
+        (ProblemKind::UnfinishedRun, ..) => "A restore, move or recovery is unfinished".to_owned(),
         (ProblemKind::LoadBalancer, ..) => {
             "The load balancer of a Service cannot be set up".to_owned()
         }
@@ -72,7 +73,9 @@ const fn of_reason(reason: Reason) -> &'static str {
         Reason::Condition => "HyperShift reports a fault",
         Reason::BackupFailed => "Backups fail",
         Reason::BackupMissing => "A backup is missing or overdue",
-        Reason::BackupIncomplete => "The newest backup is not enough for a restore",
+        Reason::BackupIncomplete => {
+            "The newest backup lacks an encryption key or a part of the data"
+        }
         Reason::SlowDeletion => "The deletion does not finish",
         Reason::InvalidObject => "An object is invalid",
         Reason::TaskFailed => "A task of this process fails",

@@ -47,6 +47,9 @@ impl ClusterObservation {
                 row.problems.extend(causes::of_full_etcd(&row.problems));
             }
         }
+        if let Some(Some(run)) = self.reports.run.get() {
+            run.add_to(&mut row.problems, now);
+        }
         row.status.not_checked = self.gaps(&row);
         if self.reports.lacks_time && self.has_unfinished_work(&row) {
             let why = "the files have no time; give the time at which they were collected";
@@ -279,6 +282,7 @@ impl ClusterObservation {
                 .chain([self.reports.operands.gap(Part::Causes)])
                 .flatten()
                 .find(|gap| gap.cause != Omission::NotAsked),
+            self.reports.run.gap(Part::Runs).filter(|gap| gap.cause != Omission::NotAsked),
             self.user_view.gap(Part::UserView),
             self.address.gap(Part::Address),
         ];

@@ -17,6 +17,7 @@ use super::operands::Operands;
 use super::problem::Problem;
 use super::retries::Retry;
 use super::row::{EtcdWatch, Freshness};
+use super::unfinished_run::UnfinishedRun;
 use super::{ActionStatus, EtcdUsage, NotChecked, Seen, UserView};
 use crate::incidents::address::Answer;
 use crate::incidents::certificates::Certificate;
@@ -121,6 +122,7 @@ pub(crate) struct Reports {
     pub(crate) operands: Seen<Arc<Operands>>,
     pub(crate) pool_retries: Seen<Vec<Retry>>,
     pub(crate) hosted_retries: Seen<Vec<Retry>>,
+    pub(crate) run: Seen<Option<Box<UnfinishedRun>>>,
     pub(crate) lacks_backup_rule: bool,
     pub(crate) volumes: Seen<Arc<Volumes>>,
     /// The missing checks for which an observation has no field.

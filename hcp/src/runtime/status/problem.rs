@@ -88,6 +88,8 @@ pub(super) enum ProblemKind {
     PullSecret,
     /// A restore has left Machines paused.
     HeldMachines,
+    /// A runbook has ended its pause, but not its last step.
+    UnfinishedRun,
     /// The cloud controller cannot set up the load balancer of a Service.
     LoadBalancer,
 }

@@ -110,6 +110,8 @@ pub enum Part {
     Deadlines,
     /// The volumes of the hosted cluster's workloads.
     UserVolumes,
+    /// The journal of an unfinished restore, move or recovery.
+    Runs,
 }
 
 /// The reason why a check is missing.
@@ -207,6 +209,7 @@ impl Part {
             Self::Leaders => ("leaders", "the leaders of controllers"),
             Self::Logins => ("logins", "logins and routes"),
             Self::Machines => ("machines", "machines"),
+            Self::Runs => ("runs", "unfinished restores, moves and recoveries"),
             Self::Deadlines => ("deadlines", "whether the unfinished work is overdue"),
             Self::UserVolumes => ("user-volumes", "new volumes"),
         }
