@@ -179,8 +179,9 @@ async fn write(
     let unpack = if is_packed { "| gzip -dc" } else { "" };
     // The script in the pod removes the link when the file is complete. Opening the file through
     // a descriptor cannot create it again. The first `dd` only seeks, so that `gzip` writes directly.
+    // Descriptor 4 keeps the old output open, because containerd ends the input when the output closes.
     let script = format!(
-        r#"exec 3<{file} 1<>/proc/self/fd/3
+        r#"exec 3<{file} 4>&1 1<>/dev/fd/3
 dd seek={start} count=0 oflag=seek_bytes conv=notrunc status=none
 while read -r length && [ -n "$length" ]; do dd bs=64K count="$length" iflag=count_bytes,fullblock status=none; done {unpack}
 ! [ "$(wc -c <{file})" -lt {end} ] || ! [ -f {file} ]"#
