@@ -13,7 +13,7 @@ rules:
   # To say what a repair would do.
   - {apiGroups: [""], resources: [persistentvolumeclaims], resourceNames: [data-etcd-0, data-etcd-1, data-etcd-2], verbs: [get]}
   - {apiGroups: [batch], resources: [jobs], resourceNames: [etcd-recovery], verbs: [get]}
-  - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [hcp-etcd], verbs: [get]}
+  - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [hcp-etcd, hcp-runbook], verbs: [get]}
   # To say why a node pool is stuck. Keep your platform, or add it.
   - {apiGroups: [cluster.x-k8s.io], resources: [clusters, machinedeployments, machinesets, machines], verbs: [list]}
   - {apiGroups: [infrastructure.cluster.x-k8s.io], resources: [awsmachines, azuremachines, kubevirtmachines, openstackmachines], verbs: [list]}

@@ -22,7 +22,7 @@ pub(super) struct Signatures {
     ignored: Arc<Ignored>,
 }
 
-/// What the clones of a store know about signatures that they cannot check.
+/// The state of the warning about unchecked signatures, shared by all clones of a store.
 #[derive(Default)]
 struct Ignored {
     are_listed: AtomicBool,

@@ -66,7 +66,7 @@ impl Inspection {
         })
     }
 
-    /// The page leaves the journal out, because the basic role of `serve` may not read it.
+    /// The page leaves the journal out, because older roles of `serve` lack permission to read it.
     async fn run(&self, client: &Client, cluster: &Cluster) -> Seen<Option<Box<UnfinishedRun>>> {
         if !self.reads_user_view {
             return Seen::NotAsked;
