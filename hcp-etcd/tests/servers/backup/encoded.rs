@@ -110,7 +110,8 @@ async fn each_encoding_gives_the_snapshot_back_and_notices_damage() {
         let (mut smaller, mut copy) = (backup.clone(), Vec::new());
         smaller.size = 1000;
         let error = store.copy_to(&smaller, &mut copy).await.unwrap_err().to_string();
-        assert!(error.contains("exceed the expected 1000 bytes") && copy.len() <= 1000, "{error}");
+        let words = if backup.is_plain() { "more than its" } else { "exceed the expected" };
+        assert!(error.contains(&format!("{words} 1000 bytes")) && copy.len() <= 1000, "{error}");
 
         let file = directory.path().join(PROD).join(&backup.file);
         let good = fs::read(&file).unwrap();
@@ -160,8 +161,11 @@ fn a_private_key_in_the_wrong_place_is_not_repeated() {
     let (text, key) = new_key();
     let secret = text.lines().last().unwrap();
     for (shown, expected) in [
-        (text.parse::<Recipients>().unwrap_err().to_string(), "line 3 is no public key"),
-        (secret[..70].parse::<Identities>().unwrap_err().to_string(), "line 1 is no private key"),
+        (text.parse::<Recipients>().unwrap_err().to_string(), "line 3 is not a public key"),
+        (
+            secret[..70].parse::<Identities>().unwrap_err().to_string(),
+            "line 1 is not a private key",
+        ),
         ("# nobody\n".parse::<Recipients>().unwrap_err().to_string(), "there is no public key"),
         (Identities::read(secret).unwrap_err().to_string(), "where a file name is expected"),
         (format!("{key:?}"), "age1"),
