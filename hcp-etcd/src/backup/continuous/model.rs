@@ -329,3 +329,21 @@ async fn a_copy_is_not_recorded_under_the_name_of_a_running_cluster() {
         assert!(matches!(*problem, BackupError::NameInUse { .. }), "{problem}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_last_recorded_time_has_a_write_that_arrives_after_the_stop() {
+    let (mut run, stop) = (Run::new(1), CancellationToken::new());
+    let recorder = run.recorder(&run.world);
+    let state = recorder.subscribe();
+    run.recorders.push(Box::pin(recorder.run(stop.clone())));
+    run.work(20, true).await;
+    run.world.send_modify(|world| {
+        world.lag = Some(Duration::from_millis(50));
+        world.write(b'L', Some(1));
+    });
+    stop.cancel();
+    run.idle(5_000).await;
+    let end = state.borrow().proved.unwrap();
+    let folded = run.state_at(Moment::Time(end)).await.unwrap();
+    assert_eq!(folded, run.world.borrow().state());
+}

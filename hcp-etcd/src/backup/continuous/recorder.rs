@@ -292,6 +292,8 @@ impl Recorder {
                 session.prove(hash).await?;
                 self.report(&session.cursor);
                 if is_last {
+                    Box::pin(session.finish()).await?;
+                    self.report(&session.cursor);
                     return Err(End::Stopped);
                 }
                 session.listen(next, stop).await?;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use jiff::Timestamp;
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_util::sync::CancellationToken;
 
 use super::Recorder;
@@ -40,6 +40,8 @@ pub(super) struct Session<'a> {
     pending: Option<Vec<Revision>>,
     /// The revisions from before the session.
     backlog: Option<Backlog>,
+    /// The arrival of the newest revision.
+    arrived: Option<Timestamp>,
     batch: Batch,
     bytes: usize,
     leases: BTreeMap<i64, i64>,
@@ -63,6 +65,7 @@ impl<'a> Session<'a> {
             witness,
             pending,
             backlog,
+            arrived: None,
             batch,
             bytes,
             leases,
@@ -96,6 +99,16 @@ impl<'a> Session<'a> {
             return Err(End::Broken(Gap::ClockStep));
         }
         self.flush(at.max(self.cursor.proved)).await
+    }
+
+    /// Proves once more if revisions have arrived during the last proof. A fold selects revisions by
+    /// their arrival, so a fold at the end of the recording would otherwise lack these revisions.
+    pub(super) async fn finish(&mut self) -> Result<(), End> {
+        if self.arrived > Some(self.cursor.proved) {
+            sleep(TICK).await;
+            self.prove(self.witness).await?;
+        }
+        Ok(())
     }
 
     /// Collects revisions until this time, or until `stop` is cancelled.
@@ -135,6 +148,7 @@ impl<'a> Session<'a> {
             self.trail.push(&changes);
             // This write came after the last proof, even if the clock has gone back.
             let at = at.max(after(self.cursor.proved, TICK));
+            self.arrived = Some(at);
             self.batch.revisions.push(Arrived { number, at, changes });
         }
         Ok(())

@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::io::Seek as _;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use async_trait::async_trait;
 use jiff::{SignedDuration, Timestamp};
 use tokio::sync::watch::{Receiver, Sender};
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
 use crate::backup::continuous::chain::owner;
 use crate::backup::continuous::etcd::{Etcd, Live, Watch};
@@ -34,6 +35,8 @@ pub(super) struct World {
     /// The number of restarts. A restart closes all watches.
     pub(super) restarts: u32,
     pub(super) clock_error: SignedDuration,
+    /// The delay of each answer of a watch.
+    pub(super) lag: Option<Duration>,
     pub(super) began: Instant,
     /// Each state, and the true time of its beginning.
     pub(super) ledger: Vec<(Instant, State)>,
@@ -56,6 +59,7 @@ impl World {
             cluster_id: 1,
             restarts,
             clock_error,
+            lag: None,
             began,
             ledger,
         }))
@@ -178,6 +182,10 @@ impl Watch for Played {
         let Self { restarts, next, is_confirmed, .. } = *self;
         let has_answer =
             |world: &World| !is_confirmed || world.restarts != restarts || world.revision() >= next;
+        let lag = self.world.wait_for(has_answer).await.unwrap().lag;
+        if let Some(lag) = lag {
+            sleep(lag).await;
+        }
         let world = self.world.wait_for(has_answer).await.unwrap();
         if world.restarts != restarts {
             return Err(closed);
