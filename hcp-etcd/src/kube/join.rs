@@ -39,6 +39,19 @@ pub(super) enum JoinStep {
 }
 
 impl JoinStep {
+    pub(super) const fn id(self) -> &'static str {
+        match self {
+            Self::HoldClaim => "hold-claim",
+            Self::DeleteClaim => "delete-claim",
+            Self::DeletePod => "delete-pod",
+            Self::CreatePod => "create-pod",
+            Self::ReleaseClaim => "release-claim",
+            Self::CreateClaim => "create-claim",
+            Self::Wait => "wait",
+            Self::Done => "done",
+        }
+    }
+
     /// Decides from a pod, and a claim that was read after it. `old` is the UID of the old claim.
     pub(super) fn next(
         old: &str,

@@ -101,7 +101,7 @@ impl PodMembers {
                 Err(kube::Error::Api(status)) if status.code == 409 => {}
                 Err(error) => return Err(failed(error)),
                 Ok(()) if step == JoinStep::Wait => {}
-                Ok(()) => info!(%member, ?step, "replacing the pod and the claim"),
+                Ok(()) => info!(%member, step = step.id(), "replacing the pod and the claim"),
             }
             sleep(POLL).await;
         }
