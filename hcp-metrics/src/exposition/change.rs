@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use super::escape::{quote, unescape};
+use super::family::keeps_type;
 use super::number;
 use super::quick::{Quick, Shape};
 use crate::label::{METRIC_NAME, NameScheme};
@@ -51,7 +52,7 @@ struct Roles {
     key: (Shape, Option<&'static str>),
     is_name_untouched: bool,
     is_last_untouched: bool,
-    /// The input that the rules must see in its normal form.
+    /// The input whose normal form the rules must see, or a renamed series must have.
     normalised: Option<usize>,
 }
 
@@ -92,7 +93,7 @@ impl Changer {
                 is_last_untouched: is_untouched(last),
                 normalised: bound
                     .and_then(|bound| (1..=last).rfind(|input| name(*input) == bound.as_bytes()))
-                    .filter(|input| !is_untouched(*input)),
+                    .filter(|input| !is_untouched(*input) || !is_untouched(0)),
             }
         }));
         self.read(quick, std::str::from_utf8(series).ok()?, target);
@@ -102,7 +103,9 @@ impl Changer {
             Some(rule) => Effect::Dropped(rule),
             None if self.is_unchanged(program) => Effect::Unchanged,
             None => {
+                self.name = program.outputs.iter().find(|output| output.input == Some(0))?.slot;
                 if let Some((input, value)) = original
+                    && self.new_name().is_none_or(|new| keeps_type(&self.text[quick.name()], new))
                     && let Some(output) =
                         program.outputs.iter().find(|output| output.input == Some(input))
                     && self.has_same_value(output)
@@ -209,7 +212,6 @@ impl Changer {
 
     /// Writes the series as [`rewrite`](super::rewrite::rewrite) does. Returns `None` if it has no name.
     fn write(&mut self, program: &Program, last: usize) -> Option<()> {
-        self.name = program.outputs.iter().find(|output| output.input == Some(0))?.slot;
         let place = self.values[self.name].clone();
         let name = self.text.get(place.clone()).filter(|name| !name.is_empty())?;
         let out = &mut self.series;

@@ -34,6 +34,9 @@ pub struct Counts {
     pub collision_names: Vec<String>,
     /// Kept samples whose later duplicates were not found, because the check remembers at most 900,000 series.
     pub collisions_unchecked: u64,
+    /// `true` if classic series of a native histogram were written as metrics of their own.
+    #[serde(skip)]
+    pub(crate) splits_native: bool,
 }
 
 impl Counts {
@@ -48,6 +51,11 @@ impl Counts {
         if names.len() < 10 && names.iter().all(|known| known != name) {
             names.push(name.to_owned());
         }
+    }
+
+    /// Describes the setting of Prometheus on which the result depends. A request does not show that setting.
+    pub(crate) fn classic_warning(&self) -> Option<&'static str> {
+        self.splits_native.then_some("the rules split the classic series off a native histogram, so Prometheus stores these series even without always_scrape_classic_histograms; if that setting is off in Prometheus, turn it off in the filter, too")
     }
 
     /// Describes the collisions and their remedy, or the gap in their check.
@@ -79,6 +87,7 @@ impl AddAssign<&Self> for Counts {
         self.lines_skipped += other.lines_skipped;
         self.bytes_in += other.bytes_in;
         self.bytes_out += other.bytes_out;
+        self.splits_native |= other.splits_native;
         self.collisions += other.collisions;
         self.collisions_unchecked += other.collisions_unchecked;
         for name in &other.collision_names {
@@ -116,6 +125,7 @@ impl fmt::Display for Counts {
         if self.lines_skipped > 0 {
             writeln!(f, "malformed lines skipped: {}", self.lines_skipped)?;
         }
+        self.classic_warning().map_or(Ok(()), |warning| writeln!(f, "warning: {warning}"))?;
         self.collision_warning().map_or(Ok(()), |warning| writeln!(f, "warning: {warning}"))
     }
 }

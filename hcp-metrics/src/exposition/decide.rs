@@ -2,6 +2,7 @@
 
 use super::change::{Changer, Effect};
 use super::escape::Unescaped;
+use super::family::keeps_type;
 use super::lexer::SampleTokens;
 use super::quick::{Quick, QuickLine};
 use super::rewrite::written;
@@ -374,11 +375,12 @@ impl Decider {
         again
     }
 
-    /// Restores the original text of a normalised value, unless the rules have changed the value.
+    /// Restores the original text of a normalised value, unless the rules have changed the value, or the sample loses its type.
     fn restore(&mut self) {
-        if let Some((name, form, text)) = &self.normalised
-            && self.labels.get(name) == Some(form)
-        {
+        let Some((name, form, text)) = &self.normalised else { return };
+        let [old, new] =
+            [&self.before, &self.labels].map(|labels| labels.get(METRIC_NAME).unwrap_or_default());
+        if self.labels.get(name) == Some(form) && (self.filters_only || keeps_type(old, new)) {
             self.labels.set(name, text);
         }
     }

@@ -121,8 +121,7 @@ impl Family {
     /// metadata with that prefix. Other renames can join families, and strict parsers refuse a second `TYPE`.
     pub(crate) fn keep_renamed(&mut self, old: &[u8], new: &str, out: &mut Vec<u8>) {
         if self.samples < Kept::Renamed
-            && let Some(prefix) = new.as_bytes().strip_suffix(old)
-            && NameScheme::Legacy.allows_metric(new)
+            && let Some(prefix) = added_prefix(old, new)
         {
             for line in self.held.split_inclusive(|byte| *byte == b'\n') {
                 if let Some((keyword @ (b"# HELP " | b"# TYPE " | b"# UNIT "), rest)) =
@@ -172,4 +171,14 @@ impl Family {
         self.held.clear();
         self.lines.clear();
     }
+}
+
+/// Returns `true` if a sample with the name `new` still follows its `TYPE` line. Without that line,
+/// Prometheus 3 does not normalise `le` and `quantile`, so the filter must write their normal form.
+pub(super) fn keeps_type(old: &str, new: &str) -> bool {
+    old == new || added_prefix(old.as_bytes(), new).is_some()
+}
+
+fn added_prefix<'n>(old: &[u8], new: &'n str) -> Option<&'n [u8]> {
+    new.as_bytes().strip_suffix(old).filter(|_| NameScheme::Legacy.allows_metric(new))
 }

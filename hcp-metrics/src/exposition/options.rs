@@ -54,7 +54,7 @@ impl TargetLabels {
 pub struct FilterOptions {
     /// The format of the exposition. Default: text.
     pub format: Format,
-    /// The form in which rules see `le` and `quantile`. Default: as in Prometheus 3. This never changes the output.
+    /// The form in which rules see `le` and `quantile`. Default: as in Prometheus 3. Only a renamed series that loses its `TYPE` is written in this form.
     pub compat: LabelCompat,
     /// The treatment of malformed lines. Default: fail.
     pub on_malformed: OnMalformed,

@@ -96,6 +96,11 @@ impl Exchange {
         if drops_all && !self.rules.has_warned.swap(true, Ordering::Relaxed) {
             tracing::warn!("{}", Warning::NothingKept(counts.samples_in));
         }
+        if let Some(warning) = counts.classic_warning()
+            && !self.rules.has_named_classic_series.swap(true, Ordering::Relaxed)
+        {
+            tracing::warn!("{warning}");
+        }
         if let Some(warning) = counts.collision_warning()
             && !self.rules.has_named_collisions.swap(true, Ordering::Relaxed)
         {

@@ -21,7 +21,9 @@
 //! | another type or encoding, a malformed body, or too many kept bytes | the status 500 with the cause, which is also logged |
 //!
 //! Prometheus adds `job`, `instance` and other target labels after this filter. The layer logs a warning if a rule
-//! uses a target label; see [`FilterOptions::with_target_labels`]. The layer also warns once if nothing is kept, or if series collide.
+//! uses a target label; see [`FilterOptions::with_target_labels`].
+//!
+//! Further warnings appear once: for an empty result, for equal series, and for a split native histogram.
 //!
 //! The layer holds the kept samples of a response in memory, and never copies the whole response.
 //! It needs no particular runtime.
@@ -70,6 +72,7 @@ struct ActiveRules {
     /// `true` after a warning about target labels.
     has_warned: AtomicBool,
     has_named_collisions: AtomicBool,
+    has_named_classic_series: AtomicBool,
 }
 
 #[derive(Clone, Debug)]
@@ -157,6 +160,7 @@ impl ActiveRules {
         Arc::new(Self {
             rules,
             has_named_collisions: AtomicBool::new(false),
+            has_named_classic_series: AtomicBool::new(false),
             has_warned: AtomicBool::new(false),
         })
     }

@@ -43,6 +43,8 @@ pub struct ProxyMetrics {
     collisions: Family<ComponentLabels, Counter>,
     /// The samples without a check for collisions. This counter only limits the log, and is not registered.
     unchecked: Family<ComponentLabels, Counter>,
+    /// The scrapes with a split native histogram. This counter also only limits the log.
+    splits: Family<ComponentLabels, Counter>,
     conflicts: Family<ComponentLabels, Counter>,
     duplicates: Family<ComponentLabels, Counter>,
     fallbacks: Family<ComponentLabels, Counter>,
@@ -108,6 +110,7 @@ impl Default for ProxyMetrics {
             malformed: Family::default(),
             collisions: Family::default(),
             unchecked: Family::default(),
+            splits: Family::default(),
             conflicts: Family::default(),
             duplicates: Family::default(),
             fallbacks: Family::default(),
@@ -201,6 +204,11 @@ impl ProxyMetrics {
             let earlier = total.get_or_create(&of(component)).inc_by(more);
             (earlier + more).checked_ilog2() > earlier.checked_ilog2()
         };
+        if let Some(warning) = counts.classic_warning()
+            && self.splits.get_or_create(&of(component)).inc() == 0
+        {
+            tracing::warn!(component, "{warning}");
+        }
         let is_due = doubles(&self.collisions, counts.collisions)
             || doubles(&self.unchecked, counts.collisions_unchecked);
         if is_due && let Some(warning) = counts.collision_warning() {

@@ -332,6 +332,22 @@ fn rules_see_normalised_bounds_and_the_output_keeps_the_original_ones() {
 }
 
 #[test]
+fn a_series_that_loses_its_type_gets_the_bound_that_prometheus_3_would_store() {
+    for bucket in ["h_bucket{le=\"1\"} 1\n", "h_bucket { le = \"1\" } 1\n"] {
+        let input = format!("# TYPE h histogram\n{bucket}");
+        for (name, compat, expected) in [
+            ("${1}_old", LabelCompat::Prometheus3, "h_bucket_old{le=\"1.0\"} 1\n"),
+            ("${1}_old", LabelCompat::Raw, "h_bucket_old{le=\"1\"} 1\n"),
+            ("a_$1", LabelCompat::Prometheus3, "# TYPE a_h histogram\na_h_bucket{le=\"1\"} 1\n"),
+        ] {
+            let rename = [replace(["__name__"], "(.+)", "__name__", name)];
+            let options = FilterOptions::default().with_compat(compat);
+            assert_eq!(accepted(&rename, &options, &input).0, expected);
+        }
+    }
+}
+
+#[test]
 fn a_bound_that_a_rule_changes_is_written_in_its_new_form() {
     let input = "# TYPE h histogram\nh_bucket{le=\"1\"} 1\nh_bucket{le=\"2\"} 2\n";
     assert_eq!(

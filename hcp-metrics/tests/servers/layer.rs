@@ -277,3 +277,23 @@ async fn changed_target_labels_are_named_before_any_scrape_and_collisions_once()
         assert!(log.lines().count() == 1 && log.contains(warning), "{log}");
     }
 }
+
+#[tokio::test]
+async fn a_split_native_histogram_is_named_once_unless_only_its_native_form_is_wanted() {
+    let _second = tracing::Dispatch::new(tracing_subscriber::fmt().with_writer(io::sink).finish());
+    for (native, classic, warnings) in [(Some(1), true, 1), (Some(1), false, 0), (None, true, 0)] {
+        let log = tempfile::NamedTempFile::new().unwrap();
+        let logger = tracing_subscriber::fmt().with_writer(log.reopen().unwrap()).finish();
+        let _logging = tracing::subscriber::set_default(logger);
+        let mut options = FilterOptions::default();
+        options.always_scrape_classic_histograms = classic;
+        let filter = FilterLayer::new(dropping(".*_bucket")).with_options(options);
+        let body = family("h", HISTOGRAM, &[histogram("a=1", &[1.0], native)]);
+        let server = Server::of(&filter, 200, &[("content-type", PROTOBUF)], &body).await;
+        for _ in 0..2 {
+            server.get("/metrics", &[]).await;
+        }
+        let log = std::fs::read_to_string(log).unwrap();
+        assert_eq!(log.matches("always_scrape_classic_histograms").count(), warnings, "{log}");
+    }
+}

@@ -30,6 +30,7 @@ pub(super) fn write(
     judge: &mut Judge,
     output: &mut Output,
 ) {
+    judge.counts.splits_native |= metric.is_native;
     write_classic(metric, parts, judge, output);
     if parts.native {
         for bound in &mut metric.bounds {

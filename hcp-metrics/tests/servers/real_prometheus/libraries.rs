@@ -52,13 +52,24 @@ async fn real_prometheus_stores_the_same_series_of_four_libraries() {
     let payloads = tempfile::tempdir().unwrap();
     export(payloads.path());
     let mut differences = String::new();
-    for (major, compat) in [(2, LabelCompat::Raw), (3, LabelCompat::Prometheus3)] {
+    // Prometheus 2.42 cannot store both forms of a histogram.
+    for (major, compat, classic) in [
+        (2, LabelCompat::Raw, false),
+        (3, LabelCompat::Prometheus3, false),
+        (3, LabelCompat::Prometheus3, true),
+    ] {
+        let mut options = FilterOptions::default().with_compat(compat);
+        options.always_scrape_classic_histograms = classic;
         let Some(program) = bench::program(major) else { continue };
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let (mut routes, mut cases) = (Router::new(), Vec::new());
         let mut config = "global: {scrape_interval: 5s}\nscrape_configs:\n".to_owned();
-        let native = if major == 3 { ", scrape_native_histograms: true" } else { "" };
+        let native = if major == 3 {
+            format!(", scrape_native_histograms: true, always_scrape_classic_histograms: {classic}")
+        } else {
+            String::new()
+        };
         for (file, content_type, has_native) in PAYLOADS {
             let body = std::fs::read(payloads.path().join(file)).unwrap();
             let handler = get(([(CONTENT_TYPE, content_type)], body));
@@ -67,7 +78,7 @@ async fn real_prometheus_stores_the_same_series_of_four_libraries() {
                 let compiled = Rules::compile(&Rule::list_from_yaml(rules).unwrap()).unwrap();
                 let layer = FilterLayer::new(compiled)
                     .with_path(Way::Proxied.job(&page))
-                    .with_options(FilterOptions::default().with_compat(compat));
+                    .with_options(options.clone());
                 for (job, rules) in
                     [(Way::Direct.job(&page), rules), (Way::Proxied.job(&page), "[]")]
                 {
@@ -98,7 +109,7 @@ async fn real_prometheus_stores_the_same_series_of_four_libraries() {
                 {
                     writeln!(
                         differences,
-                        "Prometheus {major}, {page}, {rules}: the layer {side} {series:?}"
+                        "Prometheus {major}{native}, {page}, {rules}: the layer {side} {series:?}"
                     )
                     .unwrap();
                 }
