@@ -6,6 +6,8 @@ use std::process::Command;
 use std::{env, io};
 
 use hcp_testkit::{RealControlPlane, RealNodes};
+use kube::api::PostParams;
+use serde_json::{from_value, json};
 use tokio::task::spawn_blocking;
 
 use crate::ctl::{self, Ctl};
@@ -31,6 +33,9 @@ impl Bed {
         }
         let plane = Box::pin(RealControlPlane::start(&nodes)).await.unwrap();
         let ctl = Ctl::new(Path::new(&env::var_os("KUBECONFIG").unwrap()));
+        if megabytes.is_none() {
+            add_large_objects(&plane).await;
+        }
         plane.write("before").await.unwrap();
         ctl.ends("backup take clusters/prod", 0).await;
         plane.write("after").await.unwrap();
@@ -86,6 +91,18 @@ impl Bed {
             );
         }
         unreachable!("the remedies do not help")
+    }
+}
+
+/// Adds 16 MB. A small backup fits into the buffers of `pods/exec`, which hides faults of its transfer.
+async fn add_large_objects(plane: &RealControlPlane) {
+    plane.write("first").await.unwrap();
+    let text: String = std::iter::repeat_with(fastrand::alphanumeric).take(400_000).collect();
+    let maps = plane.config_maps().unwrap();
+    for number in 0..40 {
+        let map =
+            json!({ "metadata": { "name": format!("large-{number}") }, "data": { "text": text } });
+        maps.create(&PostParams::default(), &from_value(map).unwrap()).await.unwrap();
     }
 }
 

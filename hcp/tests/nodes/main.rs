@@ -44,6 +44,17 @@ async fn a_cordon_and_a_quota_are_refused_while_the_api_serves() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --only nodes"]
+async fn an_interrupted_restore_is_resumed_with_the_command_of_status() {
+    let Some(bed) = Box::pin(Bed::start(3, None)).await else { return };
+    bed.ctl.interrupt_at(RESTORE, "forbid automatic repairs of etcd: done").await;
+    let status = bed.ctl.ends("status clusters/prod", 1).await.out;
+    let command = status.split_once("repeat `hcpctl ").unwrap().1.split('`').next().unwrap();
+    bed.ctl.ends(&format!("{command} --yes"), 0).await;
+    assert!(bed.serves("large-39").await && !bed.serves("after").await);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: cargo xtask test --only nodes"]
 async fn a_dead_node_is_left_to_the_repair_and_never_serves_its_old_data() {
     let Some(bed) = Box::pin(Bed::start(3, None)).await else { return };
     let member = bed.member_on("node-2").await;
