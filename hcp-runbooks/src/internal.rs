@@ -6,6 +6,8 @@ pub mod causes;
 #[cfg(any(feature = "objects", feature = "runtime"))]
 pub mod etcd_key;
 #[cfg(any(feature = "runbooks", feature = "runtime"))]
+pub mod journal;
+#[cfg(any(feature = "runbooks", feature = "runtime"))]
 pub mod kubeconfig;
 #[cfg(any(feature = "runtime", feature = "upgrade"))]
 pub mod pool_diagnosis;

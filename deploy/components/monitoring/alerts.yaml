@@ -164,7 +164,7 @@ spec:
           for: 30m
           labels: {severity: warning}
           annotations:
-            summary: "The newest backup of {{ $labels.cluster }} is not enough for a restore."
+            summary: "The newest backup of {{ $labels.cluster }} lacks an encryption key or a part of the data."
             runbook_url: docs/ALERTS.md#hcpbackupincomplete
         - alert: HcpClusterPaused
           expr: |

@@ -1,6 +1,5 @@
 //! The Lease of a run: it keeps other processes out, and what a process that continues the run must know.
 
-mod migrate;
 pub(crate) mod record;
 #[cfg(test)]
 mod released;
@@ -26,11 +25,10 @@ use super::error::{Fault, RunbookError};
 use super::location::JOURNAL_LEASE;
 use super::process::Process;
 use super::reason::Refusal;
+use crate::internal::journal::RECORD;
 
 const LOG_TARGET: &str = "hcp::runbooks::journal";
 
-/// The annotation with the record.
-const RECORD: &str = "hcp/runbook";
 /// The time after which a process that has stopped writing the Lease counts as dead.
 const LEASE_DURATION: Duration = Duration::from_secs(30);
 /// The time after which a process writes the Lease again.

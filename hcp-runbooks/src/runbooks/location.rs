@@ -5,8 +5,7 @@ use std::fmt;
 use hcp_core::pause::Target;
 use hcp_core::{ClusterName, NameError};
 
-/// The name of the Lease with the journal, in the control-plane namespace.
-pub(crate) const JOURNAL_LEASE: &str = "hcp-runbook";
+pub(crate) use crate::internal::journal::JOURNAL_LEASE;
 
 /// The role of a management cluster in a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

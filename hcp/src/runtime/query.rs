@@ -22,7 +22,7 @@ use super::cluster::{Cluster, cluster_of, id};
 use super::config::StoreConfig;
 use super::read::details::{self, Inspection};
 use super::read::objects::{Kind, scope_of, slim};
-use super::read::{etcd, events, free_space, nodes, operators, own_certificates, usage};
+use super::read::{etcd, events, free_space, journal, nodes, operators, own_certificates, usage};
 use super::status::command::KnownStore;
 use super::status::fleet::{NotablePods, Surroundings};
 use super::status::problem::{Problem, Scope};
@@ -248,6 +248,10 @@ impl StatusQuery {
     async fn look(&self, client: &Client, seen: &mut ClusterObservation, is_alone: bool) {
         let cluster = Cluster::of(&seen.cluster);
         seen.own_certificates = own_certificates::read(client, &seen.cluster).await;
+        // The inspection reads the journal of a single cluster.
+        if !is_alone {
+            seen.reports.run = Seen::of(journal::read(client, &cluster).await);
+        }
         if let Some(access) = self.etcd.filter(|_| cluster.has_etcd) {
             // The only probe does not get stale while other clusters are looked at.
             seen.reports.etcd_watch = Some(EtcdWatch { interval: Duration::MAX, repairs: false });

@@ -11,6 +11,7 @@ pub(crate) mod free_space;
 mod handshake;
 pub(crate) mod hosted;
 mod inside;
+pub(crate) mod journal;
 pub(crate) mod monitor;
 pub(crate) mod nodes;
 pub(crate) mod objects;

@@ -65,6 +65,8 @@ async fn status_names_a_run_without_a_pause(site: &Site<'_>) {
     for words in ["a restore is unfinished (step: stop-servers)", "`hcpctl restore runs/prod`"] {
         assert!(status.contains(words), "{status}");
     }
+    let fleet = site.run("status -n runs -o json", 1);
+    assert!(fleet.contains("a restore is unfinished"), "{fleet}");
 }
 
 #[test]

@@ -14,7 +14,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::migrate::migrate;
+use crate::internal::journal::migrate;
 use crate::runbooks::effect::Handover;
 use crate::runbooks::move_cluster::phase::{Phase as MovePhase, Route};
 use crate::runbooks::move_cluster::state::{Backups, Baseline, Copies, MoveState, Stops};

@@ -10,8 +10,8 @@ use kube::ResourceExt as _;
 use kube::api::DynamicObject;
 use serde_json::{Value, from_str, from_value, json};
 
-use super::migrate::migrate;
 use super::record::{Stored, decode, encode};
+use crate::internal::journal::{Position, migrate};
 use crate::runbooks::model::process::{Direction, Modelled, Run};
 use crate::runbooks::model::world::{DESTINATION, Data, SOURCE, World};
 use crate::runbooks::move_cluster::phase::{Phase, Route};
@@ -43,6 +43,11 @@ fn open_journal<S: Stored>(name: &str) -> Vec<S> {
         let lease =
             from_value(json!({ "metadata": { "annotations": { "hcp/runbook": text } } })).unwrap();
         let state: S = super::entry(&lease).unwrap().unwrap().state;
+        let Position { runbook, step, is_undo } = Position::of(&lease).unwrap();
+        assert_eq!(
+            json!([runbook, step, is_undo]),
+            json!([S::RUNBOOK, state.step(), state.is_undo()])
+        );
         let written = encode(&state, None).unwrap();
         assert_eq!(encode(&decode::<S>(&written).unwrap().state, None).unwrap(), written);
         let [written, stored] = [&written, text].map(|text| from_str::<Value>(text).unwrap());

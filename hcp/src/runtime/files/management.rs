@@ -100,6 +100,7 @@ fn add_control_plane(seen: &mut ClusterObservation, contents: &Contents) {
     let (side, plane) = (&contents.management, &Cluster::of(&seen.cluster).control_plane);
     (seen.secrets, seen.served, seen.own_certificates) = (lacking(), lacking(), lacking());
     (seen.address, seen.etcd_setup, seen.remnants) = (lacking(), lacking(), lacking());
+    seen.reports.run = lacking();
     if side.within("Pod", plane).next().is_none() {
         seen.pods = lacking();
     }

@@ -11,18 +11,17 @@ use hcp_etcd::backup::{BackupStore, Listing};
 use hcp_etcd::kube::Access;
 use hcp_etcd::{Clock as _, SystemClock};
 use hcp_nodepool::diagnosis::Diagnosis;
-use kube::{Api, Client};
+use kube::Client;
 use serde_json::json;
 use tokio::time::timeout;
 
-use super::{address, events, hosted, inside, pools, remnants, secrets, user_view};
+use super::{address, events, hosted, inside, journal, pools, remnants, secrets, user_view};
 use crate::causes::causes;
 use crate::incidents::Reason;
 use crate::runtime::Error;
 use crate::runtime::cluster::Cluster;
 use crate::runtime::status::observation::Details;
 use crate::runtime::status::retries::{OF_LOAD_BALANCERS, OF_POOLS};
-use crate::runtime::status::unfinished_run::{JOURNAL_LEASE, UnfinishedRun};
 use crate::runtime::status::user_view::expected_nodes;
 use crate::runtime::status::{ClusterObservation, ProblemStatus, Seen, operands};
 
@@ -51,7 +50,7 @@ impl Inspection {
             let mut outside =
                 ClusterObservation::new(Arc::clone(&seen.cluster), seen.pools.clone());
             let (run, listing, actions, diagnoses, ()) = tokio::join!(
-                self.run(&client, &cluster).boxed(),
+                self.within(1, journal::read(&client, &cluster)).boxed(),
                 listing.boxed(),
                 self.within(2, actions),
                 self.add_inside(&client, &cluster, seen).boxed(),
@@ -64,16 +63,6 @@ impl Inspection {
             seen.address = outside.address;
             seen.reports.details = Some(Arc::new(Details { listing, diagnoses, actions }));
         })
-    }
-
-    /// The page leaves the journal out, because older roles of `serve` lack permission to read it.
-    async fn run(&self, client: &Client, cluster: &Cluster) -> Seen<Option<Box<UnfinishedRun>>> {
-        if !self.reads_user_view {
-            return Seen::NotAsked;
-        }
-        let leases = Api::namespaced(client.clone(), &cluster.control_plane);
-        let lease = self.within(1, async { Ok(leases.get_opt(JOURNAL_LEASE).await?) }).await;
-        lease.map(|lease| UnfinishedRun::of(lease.as_ref()?, &cluster.id).map(Box::new))
     }
 
     /// Reads the parts that need the hosted API. Returns the diagnoses of the pools that wait.

@@ -282,7 +282,7 @@ impl ClusterObservation {
                 .chain([self.reports.operands.gap(Part::Causes)])
                 .flatten()
                 .find(|gap| gap.cause != Omission::NotAsked),
-            self.reports.run.gap(Part::Runs).filter(|gap| gap.cause != Omission::NotAsked),
+            self.reports.run.gap(Part::Runs),
             self.user_view.gap(Part::UserView),
             self.address.gap(Part::Address),
         ];

@@ -18,7 +18,7 @@ const RECOVERY: &str = "copy-configuration add-script start-etcd remove-script c
 const UNDO_RECOVERY: &str = "remove-copies end";
 
 /// Returns `None` for a damaged record. One of another format stays as it is.
-pub(super) fn migrate(record: Value) -> Option<Value> {
+pub(crate) fn migrate(record: Value) -> Option<Value> {
     let format = record["format"].as_u64()?;
     if !matches!(format, 8 | 9) {
         return Some(record);
