@@ -1,4 +1,5 @@
 //! Finds the series that rules have made equal. Prometheus stores only the first of such series.
+#![expect(clippy::inline_always, reason = "a call for each series costs as much as its work")]
 
 mod text;
 
@@ -38,9 +39,14 @@ impl Collisions {
     }
 
     /// Returns the hash of a label. An empty value counts as a missing label.
-    #[inline]
+    #[inline(always)]
     fn hash_label(&self, name: &[u8], value: &[u8]) -> u64 {
-        if value.is_empty() { 0 } else { self.hasher.hash_one((name, value)) }
+        match (name, value) {
+            (_, b"") => 0,
+            // Most series are buckets, and only this label is hashed for each of them.
+            (b"le", _) => self.hasher.hash_one(value),
+            _ => self.hasher.hash_one((name, value)),
+        }
     }
 
     /// Returns the hash of a series. It is a sum, because the order of labels has no meaning.
@@ -51,14 +57,11 @@ impl Collisions {
     }
 
     /// Records a metric with this number of samples, and counts the samples if its hash is known.
-    #[inline]
+    #[inline(always)]
     pub(super) fn add(&mut self, hash: u64, name: &[u8], samples: u64, counts: &mut Counts) {
         let is_full = self.seen.len() >= MOST_SERIES;
         match self.seen.entry(hash, |known| *known == hash, |known| *known) {
-            Entry::Occupied(_) => {
-                counts.collisions += samples;
-                counts.name_collision(&String::from_utf8_lossy(&name[..name.len().min(200)]));
-            }
+            Entry::Occupied(_) => count_collision(name, samples, counts),
             Entry::Vacant(_) if is_full => counts.collisions_unchecked += samples,
             Entry::Vacant(place) => drop(place.insert(hash)),
         }
@@ -70,4 +73,10 @@ impl Collisions {
             self.seen.clear();
         }
     }
+}
+
+#[cold]
+fn count_collision(name: &[u8], samples: u64, counts: &mut Counts) {
+    counts.collisions += samples;
+    counts.name_collision(&String::from_utf8_lossy(&name[..name.len().min(200)]));
 }

@@ -24,8 +24,8 @@ use crate::relabel::Rules;
 /// Prometheus applies a `TYPE` line to all lines up to the next `TYPE` line, even to other families. If all samples of a histogram are
 /// dropped, its `TYPE` line is dropped, too. The `TYPE` line before it then applies to an untyped family that follows. As a result,
 /// Prometheus 3 can store `le="1"` of that family as `1`, as the target wrote it, instead of `1.0`. To avoid this, give such a family a
-/// type at its target, or compare its bounds as numbers. The same holds for a histogram that loses its metadata in a rename. And Prometheus 3
-/// normalises a bound that a rule has written here, but not one that its own rules write.
+/// type at its target, or compare its bounds as numbers.
+/// Prometheus 3 also normalises a bound that a rule has written here, but not one that its own rules write.
 ///
 /// The output, the counts and errors do not depend on how the input is cut into chunks. [`FilterOptions::max_line_bytes`] limits the
 /// memory for an incomplete line, and for the lines that are held back.

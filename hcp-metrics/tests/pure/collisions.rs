@@ -15,7 +15,17 @@ fn without(label: &str) -> Rules {
 
 fn line() -> impl Strategy<Value = String> {
     let labels = subsequence(vec!["a", "le", "pod", "\"z\""], 0..=4).prop_shuffle();
-    let values = prop::array::uniform4(select(vec!["", "1", "1", "1", "2", "\\\"", "}\n"]));
+    let values = prop::array::uniform4(select(vec![
+        "",
+        "1",
+        "1",
+        "1",
+        "2",
+        "ä",
+        "a value that is longer than one block",
+        "\\\"",
+        "}\n",
+    ]));
     (select(vec!["m", "m", "n "]), labels, values).prop_map(|(name, labels, values)| {
         let pairs = labels.iter().zip(values).map(|(label, value)| format!("{label}=\"{value}\""));
         let line = format!("{name}{{{}}} 1\n", pairs.collect::<Vec<_>>().join(","));
