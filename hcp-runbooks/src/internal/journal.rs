@@ -14,6 +14,7 @@ pub(crate) const RECORD: &str = "hcp/runbook";
 
 /// The position of an unfinished run. A damaged record has no runbook and no step.
 #[derive(Debug)]
+#[non_exhaustive]
 pub struct Position {
     /// `restore`, `move` or `recovery`. A later version can have more runbooks.
     pub runbook: Option<String>,

@@ -20,7 +20,7 @@ pub(crate) struct UnfinishedRun {
 impl UnfinishedRun {
     /// Returns `None` for a Lease without a journal.
     pub(crate) fn of(lease: &Lease, cluster: &str) -> Option<Self> {
-        let Position { runbook, step, is_undo } = Position::of(lease)?;
+        let Position { runbook, step, is_undo, .. } = Position::of(lease)?;
         let (undo, flag) = if is_undo { ("the undo of ", " --undo") } else { ("", "") };
         let command = match runbook.as_deref() {
             Some(verb @ ("restore" | "move")) => Some(format!("{verb} {cluster}")),
