@@ -120,8 +120,16 @@ async fn lose_quorum(nodes: &RealNodes, volumes: &[PathBuf]) -> Result {
         fs::remove_file(&database)?;
         fs::write(database, vec![0xff; 1 << 16])?;
     }
-    let restart =
-        ["-n", RealControlPlane::NAMESPACE, "delete", "pods", "--selector=app=etcd", "--now"];
+    // kubectl can mistake the new pod of the same name for the old pod, and wait forever.
+    let restart = [
+        "-n",
+        RealControlPlane::NAMESPACE,
+        "delete",
+        "pods",
+        "--selector=app=etcd",
+        "--now",
+        "--wait=false",
+    ];
     nodes.kubectl(&restart).await?;
     tokio::time::sleep(std::time::Duration::from_secs(20)).await;
     Ok(RealControlPlane::wait_ready(nodes, "statefulset/etcd", 0).await?)
