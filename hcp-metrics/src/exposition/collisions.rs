@@ -10,7 +10,6 @@ use hashbrown::{DefaultHashBuilder, HashTable};
 
 pub(super) use self::text::TextCollisions;
 use super::{Counts, FilterOptions};
-use crate::label::METRIC_NAME;
 use crate::relabel::Rules;
 
 /// The number of series that are remembered. Their table takes 9 MiB.
@@ -21,7 +20,6 @@ const MOST_SERIES: usize = 900_000;
 pub(super) struct Collisions {
     hasher: DefaultHashBuilder,
     seen: HashTable<u64>,
-    /// `true` if no rule changes a metric name, so that series collide only within their family.
     keeps_names: bool,
 }
 
@@ -31,10 +29,7 @@ impl Collisions {
         (options.check_collisions && !rules.is_filter()).then(|| Self {
             hasher: DefaultHashBuilder::default(),
             seen: HashTable::new(),
-            keeps_names: rules
-                .steps()
-                .iter()
-                .all(|step| step.action.is_filter() || step.ignores(METRIC_NAME)),
+            keeps_names: rules.keeps_names(),
         })
     }
 

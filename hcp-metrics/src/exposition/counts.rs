@@ -37,6 +37,9 @@ pub struct Counts {
     /// `true` if classic series of a native histogram were written as metrics of their own.
     #[serde(skip)]
     pub(crate) splits_native: bool,
+    /// `true` if a renamed histogram was written without its `TYPE` line.
+    #[serde(skip)]
+    pub(crate) loses_type: bool,
 }
 
 impl Counts {
@@ -55,6 +58,11 @@ impl Counts {
 
     /// Describes the setting of Prometheus on which the result depends. A request does not show that setting.
     pub(crate) fn classic_warning(&self) -> Option<&'static str> {
+        if self.loses_type {
+            return Some(
+                "a renamed histogram loses its TYPE and HELP lines, so Prometheus cannot apply convert_classic_histograms_to_nhcb; if you use that setting, rename the histogram in Prometheus instead",
+            );
+        }
         self.splits_native.then_some("the rules split the classic series off a native histogram, so Prometheus stores these series even without always_scrape_classic_histograms; if that setting is off in Prometheus, turn it off in the filter, too")
     }
 
@@ -87,6 +95,7 @@ impl AddAssign<&Self> for Counts {
         self.lines_skipped += other.lines_skipped;
         self.bytes_in += other.bytes_in;
         self.bytes_out += other.bytes_out;
+        self.loses_type |= other.loses_type;
         self.splits_native |= other.splits_native;
         self.collisions += other.collisions;
         self.collisions_unchecked += other.collisions_unchecked;

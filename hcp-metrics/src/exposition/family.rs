@@ -14,6 +14,8 @@ pub(crate) struct Family {
     name: Vec<u8>,
     kind: MetricKind,
     has_metadata: bool,
+    /// `true` if a sample of a histogram was renamed, and has no `TYPE` line any more.
+    loses_type: bool,
     samples: Kept,
     held: Vec<u8>,
     /// The end of each block of lines in `held`. The flag is `true` for metadata, and `false` for comments and blank lines.
@@ -120,6 +122,7 @@ impl Family {
     /// Records that a sample is kept under a name of another family. If the first kept sample only got a prefix, writes the
     /// metadata with that prefix. Other renames can join families, and strict parsers refuse a second `TYPE`.
     pub(crate) fn keep_renamed(&mut self, old: &[u8], new: &str, out: &mut Vec<u8>) {
+        self.loses_type |= self.kind == MetricKind::Histogram && added_prefix(old, new).is_none();
         if self.samples < Kept::Renamed
             && let Some(prefix) = added_prefix(old, new)
         {
@@ -154,6 +157,7 @@ impl Family {
         }
         self.release();
         self.open = false;
+        counts.loses_type |= std::mem::take(&mut self.loses_type);
         counts.families_in += 1;
         counts.families_kept += u64::from(self.samples >= Kept::Renamed);
     }

@@ -23,7 +23,7 @@
 //! Prometheus adds `job`, `instance` and other target labels after this filter. The layer logs a warning if a rule
 //! uses a target label; see [`FilterOptions::with_target_labels`].
 //!
-//! Further warnings appear once: for an empty result, for equal series, and for a split native histogram.
+//! Further warnings appear once: for an empty result, for equal series, and for a histogram that is split or loses its type.
 //!
 //! The layer holds the kept samples of a response in memory, and never copies the whole response.
 //! It needs no particular runtime.

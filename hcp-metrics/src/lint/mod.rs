@@ -63,8 +63,8 @@ pub fn lint_sre_text(text: &str) -> Report<Lint> {
 
 /// Checks a list of rules together with a payload.
 ///
-/// The payload can come in chunks of any size. Memory use is limited by the longest line and, if rules change labels, by the largest metric
-/// family. The rules see `le` and `quantile` in the form of Prometheus 3, and no labels that a scrape adds, such as `job`.
+/// The payload can come in chunks of any size. Memory use is limited by the longest line and, if rules change labels, by the fingerprints of
+/// 262,144 series. The rules see `le` and `quantile` in the form of Prometheus 3, and no labels that a scrape adds, such as `job`.
 #[derive(Debug)]
 pub struct Evidence {
     component: Option<Component>,

@@ -185,6 +185,6 @@ hcp_core::rules! {
         } = "unreadable-rules", "{message}", "{remedy}";
         /// The rules are a list without a component. Prometheus can use such a list, but HyperShift cannot.
         NoComponent = "no-component",
-            "HyperShift cannot read a list of rules without a component", "for the ConfigMap sre-metric-set, write a line such as `etcd:` above the list";
+            "HyperShift cannot read a list of rules without a component", "only for the ConfigMap sre-metric-set, write a line such as `etcd:` above the list, and spell the keys `sourceLabels` and `targetLabel`";
     }
 }

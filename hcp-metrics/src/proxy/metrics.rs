@@ -43,7 +43,7 @@ pub struct ProxyMetrics {
     collisions: Family<ComponentLabels, Counter>,
     /// The samples without a check for collisions. This counter only limits the log, and is not registered.
     unchecked: Family<ComponentLabels, Counter>,
-    /// The scrapes with a split native histogram. This counter also only limits the log.
+    /// The scrapes with a warning about classic histograms. This counter also only limits the log.
     splits: Family<ComponentLabels, Counter>,
     conflicts: Family<ComponentLabels, Counter>,
     duplicates: Family<ComponentLabels, Counter>,

@@ -123,6 +123,11 @@ impl Rules {
         &self.0.rules
     }
 
+    /// Returns `true` if no rule changes a metric name, so that series collide only within their family.
+    pub(crate) fn keeps_names(&self) -> bool {
+        self.steps().iter().all(|step| step.action.is_filter() || step.ignores(METRIC_NAME))
+    }
+
     /// Returns `true` if no rule changes a label.
     #[must_use]
     pub fn is_filter(&self) -> bool {

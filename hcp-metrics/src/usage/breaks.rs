@@ -139,11 +139,13 @@ impl Usage {
         }
         let mut unseen = BTreeSet::new();
         let mut foreign = BTreeSet::new();
-        for selector in &graph.selectors {
+        for (selector, effects) in graph.selectors.iter().zip(&effects) {
             let name = selector.name().filter(|name| !is_exposed(name) && !self.records(name));
             let Some(name) = name else { continue };
             unseen.insert(name.to_owned());
-            if !is_of_prometheus(name) && !scrapes.iter().any(|one| one.may_expose(selector, name))
+            if effects.harms.is_empty()
+                && !is_of_prometheus(name)
+                && !scrapes.iter().any(|one| one.may_expose(selector, name))
             {
                 foreign.insert(name.to_owned());
             }

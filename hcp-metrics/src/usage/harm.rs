@@ -37,6 +37,8 @@ pub(super) struct Outcome<'a> {
     rules: &'a Rules,
     /// The fate of each series, by the name of its metric.
     fates: BTreeMap<&'a str, Vec<Fate>>,
+    /// The old name and the index of each renamed series, by its new name. Dropped series count, too.
+    renamed: BTreeMap<String, Vec<(&'a str, usize)>>,
 }
 
 enum Fate {
@@ -47,19 +49,60 @@ enum Fate {
 
 impl<'a> Outcome<'a> {
     pub(super) fn new(scrape: &'a Scrape, rules: &'a Rules) -> Self {
+        let mut owners = BTreeMap::new();
+        let mut renamed = BTreeMap::<_, Vec<_>>::new();
+        for (name, metric) in scrape.metrics.iter().filter(|_| !rules.keeps_names()) {
+            for (index, series) in metric.series.iter().enumerate() {
+                let after = stages(rules, series).last().unwrap_or_default();
+                if let Some(new) = after.get(METRIC_NAME).filter(|new| new != name) {
+                    renamed.entry(new.to_owned()).or_default().push((&**name, index));
+                }
+            }
+        }
         Self {
+            renamed,
             scrape,
             rules,
             fates: scrape
                 .metrics
                 .iter()
-                .map(|(name, metric)| (&**name, fates(metric, rules)))
+                .map(|(name, metric)| (&**name, fates(metric, rules, &mut owners)))
                 .collect(),
+        }
+    }
+
+    /// Adds the harm to series that the selector matches only by their new name.
+    fn assess_renamed(&self, selector: &Selector, damage: &mut Damage) {
+        for (new, series) in self.renamed.iter().filter(|(new, _)| selector.admits_name(new)) {
+            for &(old, index) in series.iter().filter(|(old, _)| !selector.admits_name(old)) {
+                let metric = &self.scrape.metrics[old];
+                let before = &metric.series[index];
+                let mut expected = before.clone();
+                expected.set(METRIC_NAME, new);
+                if !metric.selects(selector, &expected) {
+                    continue;
+                }
+                let harm = match &self.fates[old][index] {
+                    Fate::Lost(rule, harm) => Some((*rule, harm.clone())),
+                    Fate::Changed(after) => {
+                        // The query expects the rename, so only other changes can harm the query.
+                        let mut after = after.clone();
+                        after.set(METRIC_NAME, old);
+                        change(self.rules, selector, before, &after)
+                    }
+                    Fate::Unchanged => None,
+                };
+                damage.selected += 1;
+                if let Some(harm) = harm {
+                    *damage.harmed.entry(harm).or_default() += 1;
+                }
+            }
         }
     }
 
     /// Adds the harm to a selector.
     pub(super) fn assess(&self, selector: &Selector, damage: &mut Damage) {
+        self.assess_renamed(selector, damage);
         for (name, metric) in self.scrape.metrics_of(selector) {
             for (before, fate) in metric.series.iter().zip(&self.fates[&**name]) {
                 let is_selected = metric.selects(selector, before);
@@ -98,8 +141,13 @@ pub(super) fn change(
     Some((rule, Harm::Changed(label.to_owned())))
 }
 
-fn fates(metric: &Metric, rules: &Rules) -> Vec<Fate> {
-    let (mut applier, mut owners) = (rules.applier(), BTreeMap::new());
+/// `owners` has the first series of the payload for each result of the rules.
+fn fates<'a>(
+    metric: &'a Metric,
+    rules: &Rules,
+    owners: &mut BTreeMap<String, &'a Labels>,
+) -> Vec<Fate> {
+    let mut applier = rules.applier();
     let fate = |before| {
         let mut after = Labels::clone(before);
         if let Verdict::Drop(rule) = applier.apply(&mut after) {

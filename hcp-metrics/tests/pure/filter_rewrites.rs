@@ -342,7 +342,9 @@ fn a_series_that_loses_its_type_gets_the_bound_that_prometheus_3_would_store() {
         ] {
             let rename = [replace(["__name__"], "(.+)", "__name__", name)];
             let options = FilterOptions::default().with_compat(compat);
-            assert_eq!(accepted(&rename, &options, &input).0, expected);
+            let (output, counts) = accepted(&rename, &options, &input);
+            assert_eq!(output, expected);
+            assert_eq!(counts.to_string().contains("loses its TYPE"), !output.contains("TYPE"));
         }
     }
 }

@@ -241,3 +241,15 @@ fn expressions_that_are_too_complex_have_no_findings() {
         let _ = lint_with(&[drop(regex), keep(regex)], PAYLOAD);
     }
 }
+
+#[test]
+fn a_rename_into_another_family_is_a_collision() {
+    let rename = Rule::new(Action::Replace).with_target_label("__name__").with_replacement("new");
+    let mut evidence = Evidence::new(Rules::compile(&[rename]).unwrap(), Format::Text);
+    evidence.observe(b"old 1\nnew 2\n").unwrap();
+    let report = evidence.finish().unwrap();
+    assert!(
+        report.findings.iter().any(|finding| finding.rule.id() == "series-collide"),
+        "{report}"
+    );
+}

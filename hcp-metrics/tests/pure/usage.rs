@@ -261,3 +261,22 @@ proptest! {
         prop_assert!(breaks.is_safe(), "{}", breaks);
     }
 }
+
+#[test]
+fn a_query_for_a_new_name_is_checked_against_the_renamed_series() {
+    let rename =
+        "sourceLabels: [__name__], regex: 'e_(.*)', targetLabel: __name__, replacement: 'new_$1'";
+    for (next, query, is_broken) in [
+        ("action: labeldrop, regex: verb", "sum(new_total)", false),
+        ("action: labeldrop, regex: verb", "sum by (verb) (new_total)", true),
+        ("action: labeldrop, regex: code", "sum(new_total)", true),
+        ("action: drop, sourceLabels: [code], regex: '500'", "new_total", true),
+        ("action: drop, sourceLabels: [code], regex: '500'", "new_total{code='200'}", false),
+    ] {
+        let rules = config(&format!("{rename}}}, {{{next}"));
+        let found = panel(query).breaks(&rules, &scrapes(PAYLOAD)).unwrap();
+        assert_eq!(!found.broken.is_empty(), is_broken, "{next}; {query}: {found}");
+    }
+    let found = panel("new_a").breaks(&config(rename), &scrapes("e_a 1\nnew_a 2\n")).unwrap();
+    assert!(found.to_string().contains("makes identical"), "{found}");
+}

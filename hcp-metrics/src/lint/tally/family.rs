@@ -7,7 +7,7 @@ use super::RuleTally;
 use crate::exposition::MetricKind;
 use crate::label::{Labels, METRIC_NAME};
 
-/// The largest number of series in one family that are compared with each other.
+/// The largest number of series that are compared with each other.
 const MOST_SERIES: usize = 1 << 18;
 
 /// The current metric family.
@@ -83,8 +83,12 @@ impl Family {
     }
 
     /// Adds the effects on this family to the counts of the rules, and starts a new family.
-    pub(super) fn close(&mut self, rules: &mut [RuleTally]) {
-        let family = std::mem::take(self);
+    pub(super) fn close(&mut self, rules: &mut [RuleTally], keeps_names: bool) {
+        let mut family = std::mem::take(self);
+        // A renamed series can collide with any family. A full table must make room for the next family.
+        if !keeps_names && family.series.len() < MOST_SERIES {
+            self.series = std::mem::take(&mut family.series);
+        }
         let most = |of: fn(&(u64, u64)) -> u64| {
             family.dropped.iter().max_by_key(|(_, counts)| of(counts)).map(|(rule, _)| *rule)
         };

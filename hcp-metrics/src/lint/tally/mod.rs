@@ -87,6 +87,6 @@ impl Tally {
 
     /// Adds the effects on the current metric family to the counts of the rules.
     pub(super) fn close_family(&mut self) {
-        self.family.close(&mut self.by_rule);
+        self.family.close(&mut self.by_rule, self.rules.keeps_names());
     }
 }
