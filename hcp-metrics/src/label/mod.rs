@@ -80,7 +80,7 @@ impl NameScheme {
 ///
 /// The parser of Prometheus 3 rewrites `le="3"` to `le="3.0"` before any rule runs; Prometheus 2 and VictoriaMetrics do not. A rule
 /// such as `…_bucket;(1|2|3)` therefore drops a bucket in one of them and keeps it in the other. This setting selects the behaviour for
-/// rules. It never changes the output.
+/// rules. The output has the selected form only if a rename removes the `TYPE` line of the series.
 ///
 /// Source: Prometheus, `model/textparse`, `normalizeFloatsInLabelValues`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
