@@ -67,6 +67,23 @@ fn later_clusters_get_the_release_of_the_canary_though_a_newer_one_has_appeared(
 }
 
 #[test]
+fn an_unfinished_upgrade_to_another_target_is_named_and_blocks_nothing() {
+    for (to, finished, is_named) in [
+        ("4.20.1", None, true),
+        ("4.20.1", Some(START), false),
+        ("4.19.2", None, false),
+        ("4.21.2", None, false),
+    ] {
+        let (mut played, mut record) = (Played::new("a", "4.19.2", &["4.19.2"]), record(to));
+        record.finished = finished;
+        played.set_record(&record);
+        let plan = plan(&upgrade_to("4.21"), &[played], START);
+        assert_eq!(plan.to_string().contains("other-upgrade"), is_named, "{to}\n{plan}");
+        assert!(plan.clusters().all(|it| it.standing.to_string().starts_with("ready")), "{plan}");
+    }
+}
+
+#[test]
 fn steps_of_objects_from_git_become_patches() {
     let manager = |name, spec| json!({ "managedFields": [{ "manager": name, "fieldsV1": { "f:spec": spec } }] });
     let release = || json!({ "f:release": { "f:image": {} } });
