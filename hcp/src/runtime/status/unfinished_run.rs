@@ -28,7 +28,7 @@ impl UnfinishedRun {
             _ => None,
         };
         let remedy = command.map_or_else(
-            || "repeat the interrupted command, with the version that began the run".to_owned(),
+            || "repeat the interrupted command, with the version that wrote the journal last".to_owned(),
             |command| format!("repeat `hcpctl {command}{flag}` with the other flags of the interrupted command"),
         );
         let runbook = quote(runbook.as_deref().unwrap_or("restore, move or recovery"));
