@@ -51,6 +51,9 @@ pub(crate) enum Command {
         rules: Rules,
         #[command(flatten)]
         needs: Needs,
+        /// Exit with 1 after a warning, or if a query about another exporter or target was not checked
+        #[arg(long)]
+        strict: bool,
     },
     /// Print a sre-metric-set that keeps only what your queries need
     Derive(Needs),
@@ -109,14 +112,15 @@ impl Command {
                 note(format!("findings: {}", report.findings.len()));
                 Ok(strictness.judge(report.worst()))
             }
-            Self::Breaks { rules, needs } => {
+            Self::Breaks { rules, needs, strict } => {
                 let rules = rules.read(RuleFiles::find)?;
                 let (usage, scrapes, live) = needs.read(kube).await?;
                 let breaks = usage.breaks_in(&rules, &scrapes)?;
                 let text = format!("{breaks}{}", lines(&live.unfetched));
                 output.either(text, &Answer { result: &breaks, live: &live })?;
                 live.metrics_set.iter().for_each(note);
-                Ok(Exit::refused_unless(breaks.is_safe() && live.unfetched.is_empty()))
+                let is_safe = if strict { breaks.is_strictly_safe() } else { breaks.is_safe() };
+                Ok(Exit::refused_unless(is_safe && live.unfetched.is_empty()))
             }
             Self::Derive(needs) => {
                 let (usage, scrapes, live) = needs.read(kube).await?;

@@ -56,14 +56,12 @@ impl Counts {
         }
     }
 
-    /// Describes the setting of Prometheus on which the result depends. A request does not show that setting.
-    pub(crate) fn classic_warning(&self) -> Option<&'static str> {
-        if self.loses_type {
-            return Some(
-                "a renamed histogram loses its TYPE and HELP lines, so Prometheus cannot apply convert_classic_histograms_to_nhcb; if you use that setting, rename the histogram in Prometheus instead",
-            );
-        }
-        self.splits_native.then_some("the rules split the classic series off a native histogram, so Prometheus stores these series even without always_scrape_classic_histograms; if that setting is off in Prometheus, turn it off in the filter, too")
+    /// Describes the properties of Prometheus on which the stored histograms depend. A request does not show these properties.
+    pub(crate) fn histogram_warnings(&self) -> [Option<&'static str>; 2] {
+        [
+            self.loses_type.then_some("a renamed histogram loses its TYPE and HELP lines, so Prometheus cannot apply convert_classic_histograms_to_nhcb; if you use that setting, rename the histogram in Prometheus instead; for Prometheus 2, set LabelCompat::Raw or prometheus2, or the bound 1 is stored as 1.0"),
+            self.splits_native.then_some("the rules split the classic series off a native histogram, so Prometheus stores these series even without always_scrape_classic_histograms; if that setting is off in Prometheus, turn it off in the filter, too"),
+        ]
     }
 
     /// Describes the collisions and their remedy, or the gap in their check.
@@ -134,7 +132,9 @@ impl fmt::Display for Counts {
         if self.lines_skipped > 0 {
             writeln!(f, "malformed lines skipped: {}", self.lines_skipped)?;
         }
-        self.classic_warning().map_or(Ok(()), |warning| writeln!(f, "warning: {warning}"))?;
+        for warning in self.histogram_warnings().into_iter().flatten() {
+            writeln!(f, "warning: {warning}")?;
+        }
         self.collision_warning().map_or(Ok(()), |warning| writeln!(f, "warning: {warning}"))
     }
 }

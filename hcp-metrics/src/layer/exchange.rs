@@ -96,10 +96,14 @@ impl Exchange {
         if drops_all && !self.rules.has_warned.swap(true, Ordering::Relaxed) {
             tracing::warn!("{}", Warning::NothingKept(counts.samples_in));
         }
-        if let Some(warning) = counts.classic_warning()
-            && !self.rules.has_named_classic_series.swap(true, Ordering::Relaxed)
+        for (warning, is_logged) in
+            counts.histogram_warnings().into_iter().zip(&self.rules.has_warned_of_histograms)
         {
-            tracing::warn!("{warning}");
+            if let Some(warning) = warning
+                && !is_logged.swap(true, Ordering::Relaxed)
+            {
+                tracing::warn!("{warning}");
+            }
         }
         if let Some(warning) = counts.collision_warning()
             && !self.rules.has_named_collisions.swap(true, Ordering::Relaxed)

@@ -72,7 +72,7 @@ struct ActiveRules {
     /// `true` after a warning about target labels.
     has_warned: AtomicBool,
     has_named_collisions: AtomicBool,
-    has_named_classic_series: AtomicBool,
+    has_warned_of_histograms: [AtomicBool; 2],
 }
 
 #[derive(Clone, Debug)]
@@ -160,7 +160,7 @@ impl ActiveRules {
         Arc::new(Self {
             rules,
             has_named_collisions: AtomicBool::new(false),
-            has_named_classic_series: AtomicBool::new(false),
+            has_warned_of_histograms: [false; 2].map(AtomicBool::new),
             has_warned: AtomicBool::new(false),
         })
     }

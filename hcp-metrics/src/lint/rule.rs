@@ -186,5 +186,12 @@ hcp_core::rules! {
         /// The rules are a list without a component. Prometheus can use such a list, but HyperShift cannot.
         NoComponent = "no-component",
             "HyperShift cannot read a list of rules without a component", "only for the ConfigMap sre-metric-set, write a line such as `etcd:` above the list, and spell the keys `sourceLabels` and `targetLabel`";
+        /// The payload has too many series to find all collisions.
+        CollisionsUnchecked {
+            /// The number of series that were not compared with all later series.
+            series: usize,
+        } = "collisions-unchecked",
+            "the payload is too large to find all series that the rules make equal; series that were not compared with all others: {series}",
+            "filter the payload and read the count of collisions, because the filter compares up to 900,000 series";
     }
 }

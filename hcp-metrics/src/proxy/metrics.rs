@@ -43,8 +43,8 @@ pub struct ProxyMetrics {
     collisions: Family<ComponentLabels, Counter>,
     /// The samples without a check for collisions. This counter only limits the log, and is not registered.
     unchecked: Family<ComponentLabels, Counter>,
-    /// The scrapes with a warning about classic histograms. This counter also only limits the log.
-    splits: Family<ComponentLabels, Counter>,
+    /// The scrapes of each component with each warning about histograms. This counter also only limits the log.
+    histogram_warnings: Family<(ComponentLabels, &'static str), Counter>,
     conflicts: Family<ComponentLabels, Counter>,
     duplicates: Family<ComponentLabels, Counter>,
     fallbacks: Family<ComponentLabels, Counter>,
@@ -110,7 +110,7 @@ impl Default for ProxyMetrics {
             malformed: Family::default(),
             collisions: Family::default(),
             unchecked: Family::default(),
-            splits: Family::default(),
+            histogram_warnings: Family::default(),
             conflicts: Family::default(),
             duplicates: Family::default(),
             fallbacks: Family::default(),
@@ -204,10 +204,10 @@ impl ProxyMetrics {
             let earlier = total.get_or_create(&of(component)).inc_by(more);
             (earlier + more).checked_ilog2() > earlier.checked_ilog2()
         };
-        if let Some(warning) = counts.classic_warning()
-            && self.splits.get_or_create(&of(component)).inc() == 0
-        {
-            tracing::warn!(component, "{warning}");
+        for warning in counts.histogram_warnings().into_iter().flatten() {
+            if self.histogram_warnings.get_or_create(&(of(component), warning)).inc() == 0 {
+                tracing::warn!(component, "{warning}");
+            }
         }
         let is_due = doubles(&self.collisions, counts.collisions)
             || doubles(&self.unchecked, counts.collisions_unchecked);
@@ -246,5 +246,25 @@ fn error_labels(component: &str, target: &str, kind: ScrapeErrorKind) -> ErrorLa
 impl fmt::Debug for ProxyMetrics {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("ProxyMetrics").finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Counts, ProxyMetrics};
+
+    #[test]
+    fn each_warning_about_histograms_is_logged_once() {
+        let log = tempfile::NamedTempFile::new().unwrap();
+        let logger = tracing_subscriber::fmt().with_writer(log.reopen().unwrap()).finish();
+        let _logging = tracing::subscriber::set_default(logger);
+        let metrics = ProxyMetrics::default();
+        for loses_type in [false, true, true] {
+            metrics.counted("c", &Counts { loses_type, splits_native: true, ..Counts::default() });
+        }
+        let log = std::fs::read_to_string(log).unwrap();
+        for warning in ["loses its TYPE", "split the classic series"] {
+            assert_eq!(log.matches(warning).count(), 1, "{log}");
+        }
     }
 }

@@ -243,7 +243,16 @@ impl Effects {
 }
 
 impl Breaks {
-    /// Returns `true` if all queries and rules were checked, and nothing breaks.
+    /// Returns `true` if the rules are [safe](Self::is_safe) and have no warnings, and no query was attributed to another exporter or target.
+    #[must_use]
+    pub fn is_strictly_safe(&self) -> bool {
+        self.is_safe()
+            && self.foreign.is_empty()
+            && self.other_targets.is_empty()
+            && self.warnings.is_empty()
+    }
+
+    /// Returns `true` if all rules and all queries about the payloads' targets were checked, and nothing breaks.
     #[must_use]
     pub const fn is_safe(&self) -> bool {
         self.broken.is_empty()

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use flate2::read::GzDecoder;
 use hcp_core::{Report, Rule as _, Step};
-use hcp_metrics::exposition::Format;
+use hcp_metrics::exposition::{Filter, FilterOptions, Format};
 use hcp_metrics::lint::{Evidence, Lint, lint, lint_sre_text};
 use hcp_metrics::relabel::{Action, Rule, Rules};
 use hcp_metrics::sets::{Component, SreConfig};
@@ -252,4 +252,19 @@ fn a_rename_into_another_family_is_a_collision() {
         report.findings.iter().any(|finding| finding.rule.id() == "series-collide"),
         "{report}"
     );
+}
+
+#[test]
+fn a_collision_beyond_the_limit_is_named_as_unchecked_and_the_filter_finds_it() {
+    let rules = compiled(&[Rule::new(Action::LabelDrop).with_regex("p")]);
+    let lines: Vec<_> = (0..1 << 18).map(|index| format!("a{{i=\"{index}\"}} 1\n")).collect();
+    let payload = [lines.concat(), "a 1\na{p=\"1\"} 1\nb 1\n".to_owned()].concat();
+    let mut evidence = Evidence::new(rules.clone(), Format::Text);
+    evidence.observe(payload.as_bytes()).unwrap();
+    let report = evidence.finish().unwrap().to_string();
+    assert!(report.contains("not compared with all others: 2"), "{report}");
+
+    let (mut filter, mut kept) = (Filter::new(rules, FilterOptions::default()), Vec::new());
+    filter.push(payload.as_bytes(), &mut kept).unwrap();
+    assert_eq!(filter.finish(&mut kept).unwrap().collisions, 1);
 }

@@ -25,6 +25,8 @@ fn metrics_account_for_each_file_and_take_the_labels_of_targets() {
             ("drop.yaml", "etcd: [{action: drop, sourceLabels: [__name__], regex: go_.*}]"),
             ("q/alerts.yaml", "rules: [{alert: Busy, expr: 'go_threads{job=\"web\"} > 99'}]"),
             ("q/service.yaml", "kind: Service"),
+            ("none.yaml", "etcd: []"),
+            ("other.yaml", "rules: [{alert: Load, expr: node_load1 > 9}]"),
             ("typo.yaml", "Etcd: [{action: drop, sourceLabels: [__name__], regex: web_.*}]"),
         ],
         &[
@@ -37,6 +39,19 @@ fn metrics_account_for_each_file_and_take_the_labels_of_targets() {
             (&breaks("--queries q -f q/service.yaml"), 1, "no relabel rules: q/service.yaml"),
             (&breaks("--queries q --target-label job=etcd"), 0, "affected: 0"),
             (&breaks("--queries q --target-label job=etcd"), 0, "its target has other labels"),
+            (&breaks("--queries q --target-label job=etcd --strict"), 1, "not checked"),
+            (
+                "metrics breaks -f typo.yaml --payload etcd=all.prom --queries q --strict",
+                1,
+                "unknown-component",
+            ),
+            (
+                "metrics breaks -f none.yaml --payload etcd=all.prom --queries q --strict",
+                0,
+                "affected: 0",
+            ),
+            (&breaks("--queries other.yaml"), 0, "other exporters"),
+            (&breaks("--queries other.yaml --strict"), 1, "other exporters"),
             (
                 "metrics breaks -f typo.yaml --payload etcd=all.prom --queries q",
                 0,

@@ -20,6 +20,16 @@ pub(super) fn check(subjects: &[Subject<'_>], tally: &Tally, findings: &mut Find
         }
         families(subject, counts, findings);
     }
+    let series = tally.unchecked();
+    if series > 0
+        && let Some(last) = subjects.iter().rfind(|subject| !subject.step.action.is_filter())
+    {
+        findings.add(
+            Severity::Warning,
+            (last.index, Field::Regex),
+            Lint::CollisionsUnchecked { series },
+        );
+    }
 }
 
 fn unmatched(subject: &Subject<'_>, counts: &RuleTally, samples: u64, findings: &mut Findings) {

@@ -22,6 +22,8 @@ pub(super) struct Family {
     dropped: BTreeMap<usize, (u64, u64)>,
     /// The series after all rules, each with the original series and the fingerprints after each rule that can change labels.
     series: HashMap<Print, (Print, Box<[u64]>)>,
+    /// The number of series of the whole payload whose later duplicates cannot be found, because [`Self::series`] was full.
+    pub(super) unchecked: usize,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -70,6 +72,7 @@ impl Family {
     ) -> Option<usize> {
         let (was, is) = (print(before), print(after));
         if self.series.len() >= MOST_SERIES && !self.series.contains_key(&is) {
+            self.unchecked += 1;
             return None;
         }
         let prints = || stages.iter().map(|(_, print)| *print).collect();
@@ -85,9 +88,12 @@ impl Family {
     /// Adds the effects on this family to the counts of the rules, and starts a new family.
     pub(super) fn close(&mut self, rules: &mut [RuleTally], keeps_names: bool) {
         let mut family = std::mem::take(self);
+        self.unchecked = family.unchecked;
         // A renamed series can collide with any family. A full table must make room for the next family.
         if !keeps_names && family.series.len() < MOST_SERIES {
             self.series = std::mem::take(&mut family.series);
+        } else if !keeps_names {
+            self.unchecked += family.series.len();
         }
         let most = |of: fn(&(u64, u64)) -> u64| {
             family.dropped.iter().max_by_key(|(_, counts)| of(counts)).map(|(rule, _)| *rule)

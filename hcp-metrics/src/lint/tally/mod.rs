@@ -85,6 +85,11 @@ impl Tally {
         }
     }
 
+    /// Returns the number of series that were not compared with all later series.
+    pub(super) const fn unchecked(&self) -> usize {
+        self.family.unchecked
+    }
+
     /// Adds the effects on the current metric family to the counts of the rules.
     pub(super) fn close_family(&mut self) {
         self.family.close(&mut self.by_rule, self.rules.keeps_names());
