@@ -87,8 +87,9 @@ async fn heals(chart: &Chart) {
 
 async fn heals_despite_kills_and_a_partition(chart: &Chart) {
     let node = chart.lose_data("kv-0").await;
+    offer_volume(chart, &node).await;
     let partition = async {
-        chart.wait_for("pvc/data-kv-0", ".status.phase", |phase| phase == "Pending").await;
+        withdraw_volume(chart).await;
         cut_off(&node, true);
         let volume = chart.nodes.add_volume(&node, "second").await.unwrap();
         chart.wait_for("pod/kv-0", "..lastState..exitCode", |code| code == "1").await;
@@ -114,8 +115,9 @@ async fn heals_despite_kills_and_a_partition(chart: &Chart) {
 /// The controller's pod starts with the state `new` on the empty volume, and reaches no peer.
 async fn heals_although_the_joining_pod_is_deleted(chart: &Chart) {
     let node = chart.lose_data("kv-0").await;
+    offer_volume(chart, &node).await;
     let eviction = async {
-        chart.wait_for("pvc/data-kv-0", ".status.phase", |phase| phase == "Pending").await;
+        withdraw_volume(chart).await;
         cut_off(&node, true);
         chart.kubectl("delete pod/kv-0").await;
         let log = chart.nodes.add_volume(&node, "second").await.unwrap().join("member/wal");
@@ -128,6 +130,23 @@ async fn heals_although_the_joining_pod_is_deleted(chart: &Chart) {
     let etcd = find(&repairer(chart)).await;
     tokio::join!(eviction, async { repair(chart, &etcd, &mut |_| ()).await });
     chart.assert_healed().await;
+}
+
+/// Adds the volume without which no repair begins. A finalizer delays the new claim of `kv-0` until [`withdraw_volume`].
+async fn offer_volume(chart: &Chart, node: &str) {
+    chart.nodes.add_volume(node, "offered").await.unwrap();
+    chart.kubectl(r#"patch pvc/data-kv-0 --patch={"metadata":{"finalizers":["test/hold"]}}"#).await;
+}
+
+/// Deletes the offered volume after the repair has removed the member, and waits for the new claim, which stays pending.
+async fn withdraw_volume(chart: &Chart) {
+    chart.wait_for("pvc/data-kv-0", ".metadata.deletionTimestamp", |time| !time.is_empty()).await;
+    let offered =
+        chart.field("pv", r#".items[?(@.status.phase=="Available")].metadata.name"#).await;
+    chart.kubectl(&format!("delete pv {offered}")).await;
+    let release = r#"{"metadata":{"$deleteFromPrimitiveList/finalizers":["test/hold"]}}"#;
+    chart.kubectl(&format!("patch pvc/data-kv-0 --patch={release}")).await;
+    chart.wait_for("pvc/data-kv-0", ".status.phase", |phase| phase == "Pending").await;
 }
 
 /// Starts a new repairer, and drops it after its first change. Returns `false` if it has finished.

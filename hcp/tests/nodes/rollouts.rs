@@ -9,6 +9,7 @@ use hcp::nodepool::kube::NodeRollout;
 use hcp::nodepool::rollout::{Strategy, Update};
 use hcp_testkit::{RealNodes, eventually};
 use kube::ResourceExt as _;
+use kube::api::ListParams;
 use serde_json::{Value, json};
 
 const PATIENCE: Duration = Duration::from_secs(240);
@@ -146,7 +147,11 @@ async fn no_control_plane_node_goes_while_a_member_of_etcd_is_down() {
     let etcd = Client::discover(nodes.etcd_urls(), ClientOptions::default()).await.unwrap();
     assert_eq!(etcd.diagnose().await.can_lose(&["node-1"]), Ok(()));
     kubectl(&nodes, "wait pods --all -n kube-system --for=condition=Ready --timeout=3m").await;
-    nodes.power_off("node-3").await.unwrap();
+    // The oldest node goes first, and the gate would rightly let the dead node itself go.
+    let all = kube::Api::<Node>::all(nodes.client()).list(&ListParams::default()).await.unwrap();
+    let (_, newest) =
+        all.iter().map(|node| (node.creation_timestamp(), node.name_any())).max().unwrap();
+    nodes.power_off(&newest).await.unwrap();
     // Kubernetes takes a minute to notice the dead node.
     let gated = || {
         NodeRollout::new(nodes.client(), "default", "kernel")
@@ -160,5 +165,5 @@ async fn no_control_plane_node_goes_while_a_member_of_etcd_is_down() {
         plan.actions.is_empty() && plan.to_string().contains("1 healthy of 3 voters"),
         "{plan}"
     );
-    assert_eq!(etcd.diagnose().await.can_lose(&["node-3"]), Ok(()));
+    assert_eq!(etcd.diagnose().await.can_lose(&[&newest]), Ok(()));
 }
