@@ -94,7 +94,9 @@ pub(crate) async fn none(bed: &Bed, ctl: &Ctl) {
             Part::Tunnel,
             Part::IngressCertificate,
             Part::Leaders,
+            // No status can check these two.
             Part::Logins,
+            Part::UserVolumes,
         ];
         let mut gaps = prod.not_checked.iter().filter(|gap| !lacking.contains(&gap.part));
         assert!(gaps.all(|gap| gap.cause == Omission::NotAsked), "{prod}");
