@@ -2,7 +2,7 @@
 
 use std::io;
 use std::os::fd::{AsFd, OwnedFd};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{
@@ -136,16 +136,20 @@ impl ProcessId {
     ///
     /// # Errors
     /// If the kernel returns no handle for the process.
+    #[expect(clippy::disallowed_methods, reason = "the kernel waits in real time")]
     pub fn wait_gone(self, timeout: Duration) -> io::Result<bool> {
         let Some(fd) = self.open()? else {
             return Ok(true);
         };
-        let timeout = Timespec::try_from(timeout).map_err(io::Error::other)?;
+        let started = Instant::now();
         let mut fds = [PollFd::new(&fd, PollFlags::IN)];
-        match poll(&mut fds, Some(&timeout)) {
-            Ok(ready) => Ok(ready > 0),
-            Err(rustix::io::Errno::INTR) => Ok(!self.is_alive()?),
-            Err(error) => Err(error.into()),
+        loop {
+            let left = timeout.saturating_sub(started.elapsed());
+            match poll(&mut fds, Some(&Timespec::try_from(left).map_err(io::Error::other)?)) {
+                Ok(ready) => return Ok(ready > 0),
+                Err(rustix::io::Errno::INTR) => {}
+                Err(error) => return Err(error.into()),
+            }
         }
     }
 
@@ -222,6 +226,8 @@ fn parse_stat(text: &str) -> Option<Stat> {
 mod tests {
     use std::process::{Command, Stdio};
 
+    use tokio::signal::unix::{SignalKind, signal};
+
     use super::*;
 
     #[expect(clippy::zombie_processes, reason = "the tests reap it by its id")]
@@ -262,6 +268,19 @@ mod tests {
         assert!(!child.is_alive().unwrap());
         assert_eq!(child.reap(), Some(Ending::Signal(9)));
         assert_eq!(child.reap(), None);
+    }
+
+    #[tokio::test]
+    async fn the_end_of_another_child_does_not_end_the_wait() {
+        // With a handler, `SIGCHLD` interrupts the thread that has started the child.
+        let _handler = signal(SignalKind::child()).unwrap();
+        let sleep = |seconds| Command::new("sleep").arg(seconds).spawn().unwrap();
+        let children = ["1", "0.3"].map(sleep);
+        let slower = ProcessId::of(children[0].id()).unwrap().unwrap();
+        assert!(slower.wait_gone(Duration::from_secs(20)).unwrap());
+        for mut child in children {
+            child.wait().unwrap();
+        }
     }
 
     #[tokio::test]
