@@ -24,6 +24,8 @@ use tokio_util::sync::CancellationToken;
 type Result<T = ()> = std::result::Result<T, Box<dyn Error>>;
 
 const PATIENCE: Duration = Duration::from_secs(180);
+/// The cells of the status page for a healthy etcd with a new backup.
+const CELLS: [&str; 2] = ["healthy, 1 may fail", r#""Newest backup">now"#];
 
 #[tokio::main]
 async fn main() -> Result {
@@ -62,7 +64,7 @@ async fn alone() -> Result {
         let _stops = stop.drop_guard_ref();
         let page = eventually("a healthy etcd with a backup", PATIENCE, async || {
             let page = get(&address).await.ok();
-            page.filter(|page| page.contains("<td>healthy, 1 may fail</td><td>now"))
+            page.filter(|page| CELLS.iter().all(|cell| page.contains(cell)))
         });
         let file = format!("{directory}/status.html");
         std::fs::write(&file, page.await?)?;
