@@ -163,12 +163,25 @@ async fn bare_metal_with_4_15() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs HYPERSHIFT_ASSETS: cargo xtask test --only hypershift"]
 async fn runs_are_rescued_by_hand_on_bare_metal_with_4_15() {
-    let Some(bed) = Bed::of(Platform::Agent, "4.15.40").boxed_local().await else { return };
+    rescue_by_hand(Platform::Agent, "4.15.40").boxed_local().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs HYPERSHIFT_ASSETS: cargo xtask test --only hypershift"]
+async fn runs_are_rescued_by_hand_on_aws_with_4_21() {
+    rescue_by_hand(Platform::Aws, "4.21.5").boxed_local().await;
+}
+
+async fn rescue_by_hand(platform: Platform, version: &str) {
+    let Some(bed) = Bed::of(platform, version).boxed_local().await else { return };
     let other = bed.add_side().await;
     let ctl = ctl::Ctl::of_two(bed.management.env(), other.env());
     bed.run([
         ("a restore", rescue::of_a_restore(&bed, &ctl).boxed_local()),
-        ("a move keeps the source", rescue::keep_source(&bed, &ctl, &other).boxed_local()),
+        (
+            "a move keeps the source",
+            rescue::keep_source(&bed, &ctl, &other, platform).boxed_local(),
+        ),
         (
             "a move keeps the destination",
             rescue::keep_destination(&bed, &ctl, &other).boxed_local(),

@@ -2,8 +2,9 @@
 
 use std::env;
 use std::path::Path;
+use std::process::Stdio;
 
-use hcp_testkit::hypershift::{CONTROL_PLANE, ManagementCluster};
+use hcp_testkit::hypershift::{CONTROL_PLANE, ManagementCluster, Platform};
 use hcp_testkit::manual::Page;
 use kube::ResourceExt as _;
 use kube::api::ListParams;
@@ -44,7 +45,12 @@ pub(crate) async fn of_a_restore(bed: &Bed, ctl: &Ctl) {
 }
 
 /// The source is stopped. The destination has the hosts and a `HostedCluster`, but no API yet.
-pub(crate) async fn keep_source(bed: &Bed, ctl: &Ctl, destination: &ManagementCluster) {
+pub(crate) async fn keep_source(
+    bed: &Bed,
+    ctl: &Ctl,
+    destination: &ManagementCluster,
+    platform: Platform,
+) {
     let apis = Apis::of(&bed.management, destination).await;
     let writer = Writer::start(&[&apis.old, &apis.new]).await;
     let hosts = bed.cloud.log();
@@ -56,7 +62,9 @@ pub(crate) async fn keep_source(bed: &Bed, ctl: &Ctl, destination: &ManagementCl
     person.start_cluster().await;
     person.follow("6. Point DNS at this side").await;
     person.release_machines().await;
-    person.follow("Protect the hosts on bare metal").await;
+    if matches!(platform, Platform::Agent) {
+        person.follow("Protect the hosts on bare metal").await;
+    }
     person.follow("Remove the cluster by hand").await;
     assert_eq!(writer.lost_by(&apis.old).await, [].into());
     assert_is_only_on(&bed.management, destination).await;
@@ -82,16 +90,21 @@ pub(crate) async fn keep_destination(bed: &Bed, ctl: &Ctl, destination: &Managem
 }
 
 impl Person<'_> {
-    /// The page says to repeat this step until only etcd has pods.
+    /// The page says to repeat this step until it lists only the pods of etcd. Then no other pod may run.
     async fn stop_other_side(&self, other: &ManagementCluster) {
         self.follow("1. Choose the side").await;
-        let pods = other.objects(CONTROL_PLANE, "v1", "Pod");
         until("the stop of the other side", async || {
-            self.follow("2. Stop the other side").await;
-            let pods = pods.list(&ListParams::default()).await.unwrap();
-            pods.iter().all(|pod| pod.name_any().starts_with("etcd-"))
+            let output = self.follow("2. Stop the other side").await;
+            let (_, table) = output.split_once("NAME").expect("the header of the list of pods");
+            table.lines().skip(1).all(|row| row.starts_with("etcd-"))
         })
         .await;
+        let pods = other.objects(CONTROL_PLANE, "v1", "Pod");
+        for pod in pods.list(&ListParams::default()).await.unwrap() {
+            let (name, phase) = (pod.name_any(), pod.data["status"]["phase"].as_str());
+            let has_ended = matches!(phase, Some("Succeeded" | "Failed"));
+            assert!(name.starts_with("etcd-") || has_ended, "{name} is {phase:?}");
+        }
     }
 
     async fn start_cluster(&self) {
@@ -112,13 +125,13 @@ impl Person<'_> {
         self.follow("8. Let the health checks work again").await;
     }
 
-    /// Runs the blocks below a heading. Each command must succeed.
-    async fn follow(&self, heading: &str) {
+    /// Runs the blocks below a heading, and returns their output. Each command must succeed.
+    async fn follow(&self, heading: &str) -> String {
         eprintln!("--- {heading}");
-        self.shell(&blocks(heading)).await;
+        self.shell(&blocks(heading)).await
     }
 
-    async fn shell(&self, commands: &str) {
+    async fn shell(&self, commands: &str) -> String {
         let [keep, other] = self.contexts;
         let script =
             format!("{}KEEP={keep} OTHER={other}\n{commands}", blocks("Prepare your shell"));
@@ -130,8 +143,12 @@ impl Person<'_> {
         let mut bash = self.ctl.command("bash");
         bash.env("PATH", path.unwrap()).env("HOME", self.ctl.directory());
         bash.args(["-euo", "pipefail", "-c", &script]);
-        let status = spawn_blocking(move || bash.status().unwrap()).await.unwrap();
-        assert!(status.success(), "{commands}");
+        bash.stderr(Stdio::inherit());
+        let output = spawn_blocking(move || bash.output().unwrap()).await.unwrap();
+        let text = String::from_utf8(output.stdout).unwrap();
+        eprint!("{text}");
+        assert!(output.status.success(), "{commands}");
+        text
     }
 }
 
