@@ -1,4 +1,4 @@
-//! Sends the writes since the first backup, so that the outage does not grow with the data.
+//! Sends the writes since the first backup, so that the whole database is not sent during the outage.
 
 use std::sync::Arc;
 
