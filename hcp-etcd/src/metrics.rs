@@ -81,7 +81,7 @@ pub struct EtcdMetrics {
     problems: Counter,
     is_outage: Arc<AtomicBool>,
     #[cfg(feature = "backup")]
-    pub(crate) backup: crate::backup::metrics::BackupMetrics,
+    pub(crate) backup: crate::backup::tasks::metrics::BackupMetrics,
 }
 
 /// The metrics of one cluster. Dropping the value removes their series.
@@ -114,7 +114,7 @@ impl EtcdMetrics {
             problems: Counter::default(),
             is_outage: Arc::default(),
             #[cfg(feature = "backup")]
-            backup: crate::backup::metrics::BackupMetrics::register(registry),
+            backup: crate::backup::tasks::metrics::BackupMetrics::register(registry),
         };
         let m = &metrics;
         registry.register("cluster_state", "State of each cluster", m.cluster_state.clone());

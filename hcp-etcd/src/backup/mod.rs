@@ -67,89 +67,43 @@
 //! Give the bucket a lifecycle rule that aborts incomplete multipart uploads after a day. [`BackupStore::prune`] cannot
 //! see the parts that a killed process has sent.
 
-mod attachment;
-#[cfg(feature = "azure")]
-mod azure;
-mod codec;
-mod config;
-mod continuous;
-mod crypto;
-mod drill;
-mod drills;
-mod endurance;
-mod environment;
-mod error;
-mod findings;
-#[cfg(feature = "gcs")]
-mod gcs;
-mod growing;
-mod http;
-mod imported;
-mod janitor;
-#[cfg(any(feature = "age", feature = "signatures"))]
-mod key_file;
-#[cfg(feature = "age")]
-mod keys;
-mod listing;
-mod loss;
-mod manifest;
-#[cfg(feature = "metrics")]
-pub(crate) mod metrics;
-mod pipe;
-mod profile;
-mod progress;
-#[cfg(feature = "metrics")]
-mod protector;
-mod proxy;
-pub(crate) mod restore;
-mod retention;
-mod retries;
-mod s3;
-mod schedule;
-mod scheduler;
-mod scratch;
-mod signatures;
-#[cfg(feature = "signatures")]
-mod signing_keys;
-mod source;
+// Each folder imports only those before it: formats, clouds, history, store, tasks.
+mod clouds;
+mod formats;
+mod history;
 mod store;
-mod summary;
-mod tail;
-mod unpack;
-mod versions;
+pub(crate) mod tasks;
 
-pub use attachment::Attachment;
-#[cfg(feature = "azure")]
-pub use azure::AzureConfig;
-pub use config::StoreConfig;
-pub use continuous::{
-    ChangeKind, Changes, Folded, Moment, Recorded, RecordedChange, Recorder, Recording,
-    SegmentCheck, Span, UnprovedSeam, Unusable,
-};
-pub use drill::Drill;
-pub use drills::{DrillState, Drills};
-pub use error::BackupError;
-pub use findings::{Checked, StoreTrial, Unchecked, Weakening};
-#[cfg(feature = "gcs")]
-pub use gcs::GcsConfig;
-pub use imported::{Archive, ImportOptions, ImportProblem, Imported, ImportedKind};
+pub use clouds::s3::S3Config;
+pub use formats::attachment::Attachment;
+pub use formats::changes::{ChangeKind, Changes, RecordedChange};
+pub use formats::error::BackupError;
+pub use formats::findings::{Checked, StoreTrial, Unchecked, Weakening};
+pub use formats::imported::{Archive, ImportOptions, ImportProblem, Imported, ImportedKind};
 #[cfg(feature = "age")]
-pub use keys::{Identities, Recipients};
-pub use listing::{Flaw, Flawed, Listing};
-pub use loss::Loss;
-pub use manifest::Backup;
-#[cfg(feature = "metrics")]
-pub use protector::{Problem, ProblemReason, ProtectError, Protection, Protector};
-pub use restore::{
-    HostOptions, HostRestore, HostRestored, RestoreRefusal, RestoreRequest, Survivor,
-};
-pub use retention::Retention;
-pub use s3::S3Config;
-pub use schedule::Schedule;
-pub use scheduler::Backups;
-pub use scratch::Scratch;
+pub use formats::keys::{Identities, Recipients};
+pub use formats::listing::{Flaw, Flawed, Listing};
+pub use formats::loss::Loss;
+pub use formats::manifest::Backup;
+pub use formats::moment::{Folded, Moment, Recorded, SegmentCheck, Span, UnprovedSeam, Unusable};
+pub use formats::refusal::{RestoreRefusal, Survivor};
 #[cfg(feature = "signatures")]
-pub use signing_keys::{SigningKey, TrustedKeys};
+pub use formats::signing_keys::{SigningKey, TrustedKeys};
+pub use formats::summary::BackupSummary;
+pub use history::retention::Retention;
+#[cfg(feature = "azure")]
+pub use store::azure::AzureConfig;
+pub use store::config::StoreConfig;
+pub use store::drill::Drill;
+#[cfg(feature = "gcs")]
+pub use store::gcs::GcsConfig;
+pub use store::scratch::Scratch;
 pub use store::{BackupStore, Chosen, DataChoice, FoldRecipe, LocalFold};
-pub use summary::BackupSummary;
-pub use tail::{Tail, send_tail};
+pub use tasks::continuous::{Recorder, Recording};
+pub use tasks::drills::{DrillState, Drills};
+#[cfg(feature = "metrics")]
+pub use tasks::protector::{Problem, ProblemReason, ProtectError, Protection, Protector};
+pub use tasks::restore::{HostOptions, HostRestore, HostRestored, RestoreRequest};
+pub use tasks::schedule::Schedule;
+pub use tasks::scheduler::Backups;
+pub use tasks::tail::{Tail, send_tail};

@@ -1,16 +1,24 @@
 //! [`BackupStore`] and its settings. Each operation has its own module.
 
+#[cfg(feature = "azure")]
+pub(super) mod azure;
 mod cache;
 mod changes;
 mod check;
 mod choice;
 mod claim;
 mod clusters;
+pub(super) mod config;
 mod directory;
 mod download;
+pub(super) mod drill;
 mod fetch;
 mod fold;
+#[cfg(feature = "gcs")]
+pub(super) mod gcs;
+pub(super) mod growing;
 mod import;
+pub(super) mod janitor;
 mod list;
 mod local_fold;
 mod losses;
@@ -19,7 +27,10 @@ mod policy;
 mod prune;
 mod records;
 mod restores;
+pub(super) mod scratch;
+pub(super) mod segment;
 mod segments;
+pub(super) mod source;
 mod take;
 mod target;
 #[cfg(test)]
@@ -48,14 +59,14 @@ pub(super) use self::claim::Claimant;
 use self::directory::make_private;
 use self::local_fold::Unstored;
 pub use self::local_fold::{FoldRecipe, LocalFold};
-use super::codec::Codec;
-use super::environment::Environment;
+use super::clouds::environment::Environment;
+use super::formats::codec::Codec;
 #[cfg(feature = "age")]
-use super::keys::{Identities, Recipients};
-use super::scratch::Scratch;
-use super::signatures::Signatures;
+use super::formats::keys::{Identities, Recipients};
+use super::formats::signatures::Signatures;
 #[cfg(feature = "signatures")]
-use super::signing_keys::{SigningKey, TrustedKeys};
+use super::formats::signing_keys::{SigningKey, TrustedKeys};
+use super::store::scratch::Scratch;
 use super::{Backup, BackupError, S3Config};
 
 /// The number of backups that are taken at the same time.

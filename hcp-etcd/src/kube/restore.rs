@@ -21,7 +21,7 @@ use super::discovery::answer;
 use super::layout::Layout;
 use super::shell::ShellError;
 use super::{HostedEtcd, KubeError};
-use crate::backup::restore::{Run, Source};
+use crate::backup::tasks::restore::{Run, Source};
 use crate::backup::{
     Backup, BackupError, BackupStore, ImportOptions, RestoreRefusal, RestoreRequest, Survivor,
 };

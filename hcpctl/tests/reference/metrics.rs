@@ -9,7 +9,7 @@ use super::{assert_current, row, source};
 const SECTIONS: [(&str, &str, &str); 4] = [
     ("Status", "hcp", "hcp/src/runtime/http/metrics.rs"),
     ("etcd", "hcp_etcd", "hcp-etcd/src/metrics.rs"),
-    ("Backups", "hcp_etcd", "hcp-etcd/src/backup/metrics.rs"),
+    ("Backups", "hcp_etcd", "hcp-etcd/src/backup/tasks/metrics.rs"),
     ("Metrics proxy", "hcp_metrics_proxy", "hcp-metrics/src/proxy/metrics.rs"),
 ];
 const RELEASED: [&str; 2] =

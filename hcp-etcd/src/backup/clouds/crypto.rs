@@ -16,7 +16,7 @@ use crate::snapshot::Hasher;
 
 /// The provider of the store's TLS configuration. rustls offers no general HMAC, so the crate `hmac` computes those.
 #[derive(Debug)]
-pub(super) struct HostCrypto(pub(super) Arc<rustls::crypto::CryptoProvider>);
+pub(in crate::backup) struct HostCrypto(pub(in crate::backup) Arc<rustls::crypto::CryptoProvider>);
 
 /// A computation, and the place for its result, which `object_store` borrows.
 struct Running<T> {

@@ -3,28 +3,28 @@
 use std::collections::BTreeMap;
 
 /// Environment variables. An empty one counts as not set.
-pub(super) struct Environment(BTreeMap<String, String>);
+pub(in crate::backup) struct Environment(BTreeMap<String, String>);
 
 impl Environment {
-    pub(super) fn new(
+    pub(in crate::backup) fn new(
         variables: impl IntoIterator<Item = (impl Into<String>, impl Into<String>)>,
     ) -> Self {
         let variables = variables.into_iter().map(|(name, value)| (name.into(), value.into()));
         Self(variables.filter(|(_, value): &(String, String)| !value.is_empty()).collect())
     }
 
-    pub(super) fn of_process() -> Self {
+    pub(in crate::backup) fn of_process() -> Self {
         Self::new(
             std::env::vars_os()
                 .filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok())),
         )
     }
 
-    pub(super) fn get(&self, name: &str) -> Option<&str> {
+    pub(in crate::backup) fn get(&self, name: &str) -> Option<&str> {
         self.0.get(name).map(String::as_str)
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = (&String, &String)> {
+    pub(in crate::backup) fn iter(&self) -> impl Iterator<Item = (&String, &String)> {
         self.0.iter()
     }
 }

@@ -22,12 +22,12 @@ use rustls::{CertificateError, ClientConfig, RootCertStore};
 use tokio::sync::watch;
 use tracing::warn;
 
-use super::BackupError;
 use super::crypto::HostCrypto;
 use super::environment::Environment;
 use super::progress::{Receiving, Sending, silence, silent};
 use super::proxy::Route;
 use super::retries::Outage;
+use crate::backup::BackupError;
 use crate::grpc::ServerVerifier;
 
 /// The time without progress after which a request fails.
@@ -39,16 +39,16 @@ const RETRY: HttpErrorKind = HttpErrorKind::Request;
 
 /// Sends the requests of the store.
 #[derive(Clone)]
-pub(super) struct Http {
+pub(in crate::backup) struct Http {
     client: Arc<Mutex<Client<HttpsConnector<Route>, Sending>>>,
     connector: HttpsConnector<Route>,
     route: Route,
-    pub(super) crypto: Arc<HostCrypto>,
+    pub(in crate::backup) crypto: Arc<HostCrypto>,
 }
 
 impl Http {
     /// Creates a client. Without `tls`, it trusts the authorities in the file `bundle`, or else those of the system.
-    pub(super) fn new(
+    pub(in crate::backup) fn new(
         tls: Option<&ClientConfig>,
         bundle: Option<&str>,
         environment: &Environment,
@@ -131,7 +131,7 @@ fn pool(connector: &HttpsConnector<Route>) -> Client<HttpsConnector<Route>, Send
 }
 
 /// Returns `true` if requests can be sent to this URL. `object_store` uses both parsers, and panics if one fails.
-pub(super) fn is_url(url: &str) -> bool {
+pub(in crate::backup) fn is_url(url: &str) -> bool {
     url.contains("://") && url.parse::<Uri>().is_ok() && url.parse::<Url>().is_ok()
 }
 

@@ -11,8 +11,8 @@ use configparser::ini::Ini;
 use object_store::CredentialProvider;
 use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey as Key, AwsCredential};
 
-use super::BackupError;
 use super::environment::Environment;
+use crate::backup::BackupError;
 
 const DEFAULT: &str = "default";
 /// The number of bytes of a file that are read.
@@ -27,14 +27,17 @@ struct Location {
 }
 
 /// The settings of a profile. The default profile may have none.
-pub(super) struct Profile {
+pub(in crate::backup) struct Profile {
     location: Location,
     settings: BTreeMap<String, String>,
 }
 
 impl Profile {
     /// Reads the named profile, or else that of `AWS_PROFILE`, or else the default one.
-    pub(super) fn read(name: Option<&str>, environment: &Environment) -> Result<Self, BackupError> {
+    pub(in crate::backup) fn read(
+        name: Option<&str>,
+        environment: &Environment,
+    ) -> Result<Self, BackupError> {
         let file = |variable, default| {
             let path = environment.get(variable).unwrap_or(default);
             match path.strip_prefix("~/") {
@@ -50,24 +53,24 @@ impl Profile {
         location.read()
     }
 
-    pub(super) fn get(&self, setting: &str) -> Option<&str> {
+    pub(in crate::backup) fn get(&self, setting: &str) -> Option<&str> {
         self.settings.get(setting).map(String::as_str)
     }
 
     /// Returns `addressing_style`, which is an indented line below the setting `s3`.
-    pub(super) fn addressing_style(&self) -> Option<&str> {
+    pub(in crate::backup) fn addressing_style(&self) -> Option<&str> {
         let lines =
             self.get("s3").unwrap_or_default().lines().filter_map(|line| line.split_once('='));
         let mut styles = lines.filter(|(name, _)| name.trim() == "addressing_style");
         styles.next().map(|(_, style)| style.trim()).or_else(|| self.get("addressing_style"))
     }
 
-    pub(super) fn has_credentials(&self) -> bool {
+    pub(in crate::backup) fn has_credentials(&self) -> bool {
         self.get("aws_access_key_id").is_some() || self.get("web_identity_token_file").is_some()
     }
 
     /// Gives the profile's credentials to `builder`. If it has none, the builder asks the container or the machine.
-    pub(super) fn add_credentials(
+    pub(in crate::backup) fn add_credentials(
         &self,
         builder: AmazonS3Builder,
     ) -> Result<AmazonS3Builder, BackupError> {

@@ -18,27 +18,27 @@ const BUFFERED: u64 = 2 << 20;
 const DRAIN: u64 = 32;
 
 /// The body of a request, which counts the bytes that the connection has taken.
-pub(super) struct Sending {
+pub(in crate::backup) struct Sending {
     body: HttpRequestBody,
     rest: Bytes,
     sent: watch::Sender<u64>,
 }
 
 /// The body of an answer, which fails if it pauses.
-pub(super) struct Receiving {
+pub(in crate::backup) struct Receiving {
     body: Incoming,
     limit: Duration,
     pause: Option<Pin<Box<Sleep>>>,
 }
 
 impl Sending {
-    pub(super) const fn new(body: HttpRequestBody, sent: watch::Sender<u64>) -> Self {
+    pub(in crate::backup) const fn new(body: HttpRequestBody, sent: watch::Sender<u64>) -> Self {
         Self { body, rest: Bytes::new(), sent }
     }
 }
 
 /// Ends when a request has made no progress for `patience`, after its buffers should be empty.
-pub(super) async fn silence(sent: &watch::Sender<u64>, patience: Duration) {
+pub(in crate::backup) async fn silence(sent: &watch::Sender<u64>, patience: Duration) {
     let mut sent = sent.subscribe();
     loop {
         let draining = Duration::from_millis(BUFFERED.min(*sent.borrow_and_update()) / DRAIN);
@@ -77,7 +77,7 @@ impl Body for Sending {
 }
 
 impl Receiving {
-    pub(super) const fn new(body: Incoming, limit: Duration) -> Self {
+    pub(in crate::backup) const fn new(body: Incoming, limit: Duration) -> Self {
         Self { body, limit, pause: None }
     }
 }
@@ -105,7 +105,7 @@ impl Body for Receiving {
     }
 }
 
-pub(super) fn silent(time: Duration) -> io::Error {
+pub(in crate::backup) fn silent(time: Duration) -> io::Error {
     io::Error::new(
         io::ErrorKind::TimedOut,
         format!("the connection has transferred no data for {time:?}"),

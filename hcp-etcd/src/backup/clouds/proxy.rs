@@ -15,15 +15,15 @@ use hyper_util::rt::TokioIo;
 use tokio::net::TcpStream;
 use tower_service::Service;
 
-use super::BackupError;
 use super::environment::Environment;
+use crate::backup::BackupError;
 
 /// Opens TCP connections. Those for plain HTTP are always direct, because machines and pods get their credentials that way.
 #[derive(Clone)]
-pub(super) struct Route(Arc<Matcher>);
+pub(in crate::backup) struct Route(Arc<Matcher>);
 
 impl Route {
-    pub(super) fn of(environment: &Environment) -> Result<Self, BackupError> {
+    pub(in crate::backup) fn of(environment: &Environment) -> Result<Self, BackupError> {
         let first = |names: [&str; 2]| {
             names.iter().find_map(|name| environment.get(name)).unwrap_or_default().to_owned()
         };
@@ -41,7 +41,7 @@ impl Route {
         Ok(Self(Arc::new(matcher().no(exceptions).build())))
     }
 
-    pub(super) fn proxy_for(&self, server: &Uri) -> Option<Intercept> {
+    pub(in crate::backup) fn proxy_for(&self, server: &Uri) -> Option<Intercept> {
         // A proxy on another machine cannot reach our loopback.
         self.0.intercept(server).filter(|proxy| !is_loopback(server) || is_loopback(proxy.uri()))
     }

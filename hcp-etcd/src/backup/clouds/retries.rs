@@ -13,11 +13,11 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(10);
 
 /// The time since the first failure of a transfer, which has made no progress since.
 #[derive(Default)]
-pub(super) struct Outage(Option<Instant>);
+pub(in crate::backup) struct Outage(Option<Instant>);
 
 impl Outage {
     /// Waits after a failure. Returns `false` if the transfer must be given up.
-    pub(super) async fn pause(&mut self) -> bool {
+    pub(in crate::backup) async fn pause(&mut self) -> bool {
         let lasted = self.0.get_or_insert_with(Instant::now).elapsed();
         if lasted >= OUTAGE {
             return false;
@@ -28,6 +28,6 @@ impl Outage {
 }
 
 /// Returns the retries that `object_store` makes for each request. They end before they could repeat an [`Outage`].
-pub(super) fn quick_retries() -> RetryConfig {
+pub(in crate::backup) fn quick_retries() -> RetryConfig {
     RetryConfig { retry_timeout: Duration::from_secs(30), ..RetryConfig::default() }
 }

@@ -9,11 +9,11 @@ use rustls::ClientConfig;
 
 use crate::grpc::Secret;
 
-use super::BackupError;
 use super::environment::Environment;
 use super::http::{Http, is_url};
 use super::profile::Profile;
 use super::retries::quick_retries;
+use crate::backup::BackupError;
 
 /// A bucket on Amazon S3, or on a server that speaks the same protocol.
 #[non_exhaustive]
@@ -58,7 +58,10 @@ impl S3Config {
         }
     }
 
-    pub(super) fn open(&self, environment: &Environment) -> Result<AmazonS3, BackupError> {
+    pub(in crate::backup) fn open(
+        &self,
+        environment: &Environment,
+    ) -> Result<AmazonS3, BackupError> {
         let (mut builder, profile) = self.credentials(environment)?;
         let of_profile = |setting| profile.as_ref()?.get(setting);
         let bundle = environment.get("AWS_CA_BUNDLE").or_else(|| of_profile("ca_bundle"));

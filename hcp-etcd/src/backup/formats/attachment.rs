@@ -5,10 +5,10 @@ use std::fmt;
 /// JSON that belongs to a backup, such as the objects and keys of a hosted cluster. It is only ever stored encrypted.
 #[derive(Clone)]
 pub struct Attachment {
-    pub(super) content: Vec<u8>,
-    pub(super) saved_keys: Vec<String>,
-    pub(super) version: Option<String>,
-    pub(super) is_extra: bool,
+    pub(in crate::backup) content: Vec<u8>,
+    pub(in crate::backup) saved_keys: Vec<String>,
+    pub(in crate::backup) version: Option<String>,
+    pub(in crate::backup) is_extra: bool,
 }
 
 impl Attachment {

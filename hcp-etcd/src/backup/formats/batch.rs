@@ -46,12 +46,12 @@ pub(in crate::backup) struct Arrived {
 impl Batch {
     /// Returns the revisions that may have arrived more than `tolerance` after their write. All
     /// revisions of the batch were written after `since`.
-    pub(super) fn late(&self, since: Timestamp, tolerance: Duration) -> Option<Backlog> {
+    pub(in crate::backup) fn late(&self, since: Timestamp, tolerance: Duration) -> Option<Backlog> {
         let last = self.revisions.iter().rfind(|revision| revision.at > after(since, tolerance))?;
         Some(Backlog { since, last: last.number })
     }
 
-    pub(super) fn to_bytes(&self) -> Vec<u8> {
+    pub(in crate::backup) fn to_bytes(&self) -> Vec<u8> {
         let mut bytes = (self.leases.len() as u64).to_le_bytes().to_vec();
         for (id, seconds) in &self.leases {
             bytes.extend([*id, *seconds].map(i64::to_le_bytes).as_flattened());
@@ -71,7 +71,7 @@ impl Batch {
         bytes
     }
 
-    pub(super) fn parse(mut bytes: &[u8]) -> Option<Self> {
+    pub(in crate::backup) fn parse(mut bytes: &[u8]) -> Option<Self> {
         let (rest, mut batch) = (&mut bytes, Self::default());
         for _ in 0..number(rest)? {
             batch.leases.insert(number(rest)?.cast_signed(), number(rest)?.cast_signed());
@@ -92,7 +92,7 @@ impl Batch {
 
 /// Returns a checksum of the writes of a revision, or of its deletions if it has no write. An old
 /// etcd forgets the deletions at the revision of a compaction.
-pub(super) fn anchor(changes: &[Change]) -> u32 {
+pub(in crate::backup) fn anchor(changes: &[Change]) -> u32 {
     let only_deletes = changes.iter().all(|change| change.is_deletion);
     let counted = changes.iter().filter(|change| only_deletes || !change.is_deletion);
     counted.fold(0, |sum, change| crc32c::crc32c_append(sum, &change.row))

@@ -8,7 +8,7 @@ use jiff::tz::TimeZone;
 use object_store::path::Path;
 
 use crate::backup::Backup;
-use crate::backup::manifest::{STEM, directory, stem};
+use crate::backup::formats::manifest::{STEM, directory, stem};
 
 /// The recorded changes of one history of one etcd.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -65,11 +65,11 @@ impl Chain {
         Self { id, files }
     }
 
-    pub(super) fn until(&self) -> Option<Timestamp> {
+    pub(in crate::backup) fn until(&self) -> Option<Timestamp> {
         self.files.iter().map(|file| file.until).max()
     }
 
-    pub(super) fn last_revision(&self) -> u64 {
+    pub(in crate::backup) fn last_revision(&self) -> u64 {
         self.files.iter().map(|file| file.last).max().unwrap_or(0)
     }
 
@@ -127,7 +127,7 @@ fn owner_of(backup: &Backup) -> String {
     owner(backup.cluster_id, backup.openshift_id.as_deref())
 }
 
-pub(super) fn owner(cluster: crate::ClusterId, openshift_id: Option<&str>) -> String {
+pub(in crate::backup) fn owner(cluster: crate::ClusterId, openshift_id: Option<&str>) -> String {
     format!("{cluster}-{}", openshift_id.unwrap_or("none"))
 }
 

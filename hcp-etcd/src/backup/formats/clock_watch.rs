@@ -18,19 +18,19 @@ const REMEMBERED: usize = 100;
 pub(in crate::backup) type Times = RangeInclusive<Timestamp>;
 
 #[derive(Default)]
-pub(super) struct ClockWatch {
+pub(in crate::backup) struct ClockWatch {
     /// The times since the last step, and the instant of their end.
     present: Option<(Times, Instant)>,
     /// The times between earlier steps.
     past: Vec<Times>,
     /// The times that the clock has shown, and may show again.
-    pub(super) repeated: Vec<Times>,
-    pub(super) steps: u64,
+    pub(in crate::backup) repeated: Vec<Times>,
+    pub(in crate::backup) steps: u64,
 }
 
 impl ClockWatch {
     /// Takes a reading of both clocks.
-    pub(super) fn observe(&mut self, now: Timestamp, instant: Instant) {
+    pub(in crate::backup) fn observe(&mut self, now: Timestamp, instant: Instant) {
         let first = (before(now, RESTART)..=now, instant);
         let (shown, read) = self.present.take().unwrap_or(first);
         let elapsed = instant.duration_since(read);

@@ -5,26 +5,26 @@ use std::io::{self, Read, Write};
 
 use serde::{Deserialize, Serialize};
 
-use super::BackupError;
 use super::error::NO_RECIPIENTS;
 #[cfg(feature = "age")]
 use super::keys::{Identities, Recipients};
 use super::pipe::{copy, copy_with_crc};
+use crate::backup::BackupError;
 
 /// The settings of a store for compression and encryption.
 #[derive(Clone, Default)]
-pub(super) struct Codec {
-    pub(super) compresses: bool,
-    pub(super) plain_snapshots: bool,
+pub(in crate::backup) struct Codec {
+    pub(in crate::backup) compresses: bool,
+    pub(in crate::backup) plain_snapshots: bool,
     #[cfg(feature = "age")]
-    pub(super) recipients: Option<Recipients>,
+    pub(in crate::backup) recipients: Option<Recipients>,
     #[cfg(feature = "age")]
-    pub(super) identities: Option<Identities>,
+    pub(in crate::backup) identities: Option<Identities>,
 }
 
 /// The compression and encryption of one file.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Encoding {
+pub(in crate::backup) struct Encoding {
     zstd: bool,
     /// The public keys. Empty if the file is not encrypted.
     age_recipients: Vec<String>,
@@ -32,13 +32,13 @@ pub(super) struct Encoding {
 
 #[cfg_attr(not(feature = "age"), expect(clippy::unused_self, reason = "only the feature has keys"))]
 impl Codec {
-    pub(super) fn for_snapshots(&self) -> Encoding {
+    pub(in crate::backup) fn for_snapshots(&self) -> Encoding {
         let age_recipients = if self.plain_snapshots { Vec::new() } else { self.public_keys() };
         Encoding { zstd: self.compresses, age_recipients }
     }
 
     /// Fails if attachments cannot be encrypted.
-    pub(super) fn for_attachments(&self) -> Result<Encoding, BackupError> {
+    pub(in crate::backup) fn for_attachments(&self) -> Result<Encoding, BackupError> {
         let encoding = Encoding { zstd: false, age_recipients: self.public_keys() };
         let remedy = if cfg!(feature = "age") {
             "give the store the public age keys of the recipients"
@@ -52,7 +52,7 @@ impl Codec {
         }
     }
 
-    pub(super) fn public_keys(&self) -> Vec<String> {
+    pub(in crate::backup) fn public_keys(&self) -> Vec<String> {
         #[cfg(feature = "age")]
         if let Some(recipients) = &self.recipients {
             return recipients.public_keys();
@@ -61,14 +61,14 @@ impl Codec {
     }
 
     /// Encrypts to the store's own identities, unless it has recipients.
-    pub(super) fn keep_encrypting(&mut self) {
+    pub(in crate::backup) fn keep_encrypting(&mut self) {
         #[cfg(feature = "age")]
         if self.recipients.is_none() {
             self.recipients = self.identities.as_ref().map(Identities::recipients);
         }
     }
 
-    pub(super) const fn has_identities(&self) -> bool {
+    pub(in crate::backup) const fn has_identities(&self) -> bool {
         #[cfg(feature = "age")]
         if self.identities.is_some() {
             return true;
@@ -77,7 +77,7 @@ impl Codec {
     }
 
     /// Writes the encoded `input`, and returns the CRC-32C of the plain bytes.
-    pub(super) fn encode(
+    pub(in crate::backup) fn encode(
         &self,
         encoding: &Encoding,
         input: impl Read,
@@ -94,7 +94,7 @@ impl Codec {
     }
 
     /// Refuses a file for which a feature or a key is missing. After this check, only damage makes decoding fail.
-    pub(super) fn check_readable(
+    pub(in crate::backup) fn check_readable(
         &self,
         encoding: &Encoding,
         object: &str,
@@ -122,7 +122,7 @@ impl Codec {
     }
 
     /// Decodes `input`, and passes each piece to `output` and `observe`. Fails after `limit` bytes.
-    pub(super) fn decode(
+    pub(in crate::backup) fn decode(
         &self,
         encoding: &Encoding,
         input: impl Read,
@@ -175,16 +175,16 @@ fn decompress(
 }
 
 impl Encoding {
-    pub(super) const fn is_plain(&self) -> bool {
+    pub(in crate::backup) const fn is_plain(&self) -> bool {
         !self.zstd && !self.is_encrypted()
     }
 
-    pub(super) const fn is_encrypted(&self) -> bool {
+    pub(in crate::backup) const fn is_encrypted(&self) -> bool {
         !self.age_recipients.is_empty()
     }
 
     /// Returns what `zstd` and `age` would add to the name of the file.
-    pub(super) fn extensions(&self) -> String {
+    pub(in crate::backup) fn extensions(&self) -> String {
         [self.zstd.then_some(".zst"), self.is_encrypted().then_some(".age")]
             .into_iter()
             .flatten()

@@ -10,21 +10,21 @@ use crate::recovery::{ApiError, ApiErrorKind};
 use crate::snapshot::RestoreError;
 use crate::transient;
 
+use super::distrust::{can_pass, is_shut_out};
 use super::imported::ImportProblem;
 use super::listing::{Flaw, Flawed};
 use super::loss::Loss;
-use super::restore::RestoreRefusal;
-use super::source::{can_pass, is_shut_out};
+use super::refusal::RestoreRefusal;
 
 // `BackupError::Store` cannot get another field, so the end of its reason has the kind of failure.
-pub(super) const DENIED: &str = " (access denied)";
-pub(super) const LASTING: &str = " (a retry cannot help)";
+pub(in crate::backup) const DENIED: &str = " (access denied)";
+pub(in crate::backup) const LASTING: &str = " (a retry cannot help)";
 /// The beginning of the problem of a store that cannot encrypt an attachment.
-pub(super) const NO_RECIPIENTS: &str = "attachments are stored only encrypted";
+pub(in crate::backup) const NO_RECIPIENTS: &str = "attachments are stored only encrypted";
 /// The beginning of the problem of a store that would refuse its own backup.
-pub(super) const NO_SIGNING_KEY: &str = "a new backup would have no trusted signature";
+pub(in crate::backup) const NO_SIGNING_KEY: &str = "a new backup would have no trusted signature";
 /// The end of the problem of a drill that cannot start etcd.
-pub(super) const NO_ETCD: &str = "install etcd, or name the directory of its programs";
+pub(in crate::backup) const NO_ETCD: &str = "install etcd, or name the directory of its programs";
 
 /// An error of a backup, a restore or a drill.
 #[non_exhaustive]
@@ -224,6 +224,12 @@ pub enum BackupError {
     Refused(Box<RestoreRefusal>),
 }
 
+impl From<RestoreRefusal> for BackupError {
+    fn from(refusal: RestoreRefusal) -> Self {
+        Self::Refused(Box::new(refusal))
+    }
+}
+
 impl BackupError {
     /// Returns `true` if the same call can succeed later.
     #[must_use]
@@ -293,7 +299,7 @@ impl BackupError {
     }
 
     /// Returns `true` if `etcd` or `etcdutl` cannot be started. Name their directory with
-    /// [`BackupStore::with_programs`](super::BackupStore::with_programs).
+    /// [`BackupStore::with_programs`](crate::backup::BackupStore::with_programs).
     #[must_use]
     pub fn needs_programs(&self) -> bool {
         match self {
@@ -351,16 +357,19 @@ fn nearest(before: Option<Timestamp>, after: Option<Timestamp>) -> String {
     }
 }
 
-pub(super) fn not_recorded(problem: impl Into<String>, last_good: Option<u64>) -> BackupError {
+pub(in crate::backup) fn not_recorded(
+    problem: impl Into<String>,
+    last_good: Option<u64>,
+) -> BackupError {
     let problem = problem.into();
     BackupError::NotRecorded { problem, last_good, proved_before: None, proved_after: None }
 }
 
-pub(super) fn unusable_file(path: &Path) -> impl Fn(io::Error) -> BackupError + use<> {
+pub(in crate::backup) fn unusable_file(path: &Path) -> impl Fn(io::Error) -> BackupError + use<> {
     let path = path.to_owned();
     move |source| BackupError::File { path: path.clone(), source }
 }
 
-pub(super) fn damaged(path: &object_store::path::Path, problem: &str) -> BackupError {
+pub(in crate::backup) fn damaged(path: &object_store::path::Path, problem: &str) -> BackupError {
     BackupError::Damaged { object: path.to_string(), problem: problem.to_owned() }
 }

@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::Serialize;
 
-use super::Backup;
+use crate::backup::Backup;
 
 /// A backup whose files were read to their ends, and are unaltered.
 #[non_exhaustive]

@@ -130,7 +130,7 @@ impl Default for ImportOptions {
 
 impl ImportedKind {
     /// Returns the name of this kind, and the checks that it allows.
-    pub(super) const fn words(self) -> (&'static str, &'static str) {
+    pub(in crate::backup) const fn words(self) -> (&'static str, &'static str) {
         match self {
             Self::Snapshot => ("snapshot", "digest and structure checked"),
             Self::RawDatabase => (

@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
-use super::BackupError;
+use crate::backup::BackupError;
 
 /// The greatest length of a file of keys, in bytes.
 const FILE_LIMIT: u64 = 1 << 20;
@@ -12,7 +12,7 @@ const FILE_LIMIT: u64 = 1 << 20;
 const PRIVATE: [&str; 3] = ["AGE-SECRET-KEY-", "RWQAAEIy", "RWRTY0Iy"];
 
 /// Parses at least one key, and passes over comments.
-pub(super) fn parse_lines<K>(
+pub(in crate::backup) fn parse_lines<K>(
     text: &str,
     expected: &str,
     parse: impl Fn(&str) -> Option<K>,
@@ -30,7 +30,7 @@ pub(super) fn parse_lines<K>(
 }
 
 /// Reads a file with keys of this `program`.
-pub(super) fn read<T>(
+pub(in crate::backup) fn read<T>(
     path: &Path,
     program: &str,
     parse: fn(&str) -> Result<T, String>,

@@ -9,8 +9,8 @@ use std::sync::Arc;
 use age::stream::StreamWriter;
 use age::{Decryptor, Encryptor, pq, x25519};
 
-use super::BackupError;
 use super::key_file::{parse_lines, read};
+use crate::backup::BackupError;
 
 type Identity = Box<dyn age::Identity + Send + Sync>;
 
@@ -55,11 +55,11 @@ impl Recipients {
         Ok(recipients)
     }
 
-    pub(super) fn public_keys(&self) -> Vec<String> {
+    pub(in crate::backup) fn public_keys(&self) -> Vec<String> {
         self.0.iter().map(|key| key.text.clone()).collect()
     }
 
-    pub(super) fn encrypt<W: Write>(&self, output: W) -> io::Result<StreamWriter<W>> {
+    pub(in crate::backup) fn encrypt<W: Write>(&self, output: W) -> io::Result<StreamWriter<W>> {
         let keys = self.0.iter().map(|public| &*public.key as &dyn age::Recipient);
         Encryptor::with_recipients(keys).map_err(io::Error::other)?.wrap_output(output)
     }
@@ -93,7 +93,7 @@ impl Identities {
         Ok(Self { private: Arc::new(private), public: Recipients(public.into()) })
     }
 
-    pub(super) fn decrypt(&self, input: impl Read) -> io::Result<impl Read> {
+    pub(in crate::backup) fn decrypt(&self, input: impl Read) -> io::Result<impl Read> {
         let keys = self.private.iter().map(|key| &**key as &dyn age::Identity);
         let opened = Decryptor::new_buffered(BufReader::new(input));
         opened.and_then(|file| file.decrypt(keys)).map_err(io::Error::other)

@@ -5,8 +5,7 @@ use object_store::path::Path;
 use serde::{Deserialize, Serialize};
 
 use super::chain::ChainId;
-use super::resume::Cursor;
-use crate::backup::manifest::directory;
+use crate::backup::formats::manifest::directory;
 
 /// The record that a recorder stores when it stops. An idle etcd causes no segment, so no other
 /// file has this time.
@@ -19,8 +18,8 @@ pub(in crate::backup) struct LastProof {
 }
 
 impl LastProof {
-    pub(super) fn of(cursor: &Cursor) -> Self {
-        Self { chain: cursor.chain.name(), revision: cursor.revision(), until: cursor.proved }
+    pub(in crate::backup) fn new(chain: &ChainId, revision: u64, until: Timestamp) -> Self {
+        Self { chain: chain.name(), revision, until }
     }
 
     pub(in crate::backup) fn path(cluster: &str) -> Path {
@@ -28,7 +27,7 @@ impl LastProof {
     }
 
     /// Returns the time of the proof, if it is about this end of a chain.
-    pub(super) fn at_end_of(&self, chain: &ChainId, revision: u64) -> Option<Timestamp> {
+    pub(in crate::backup) fn at_end_of(&self, chain: &ChainId, revision: u64) -> Option<Timestamp> {
         (self.revision == revision && self.chain == chain.name()).then_some(self.until)
     }
 }

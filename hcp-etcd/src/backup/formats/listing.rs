@@ -6,10 +6,10 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::loss::Acceptance;
-use super::{Backup, BackupError};
+use crate::backup::{Backup, BackupError};
 use crate::time::whole_seconds;
 
-/// All that a store has of one cluster. [`BackupStore::listing`](super::BackupStore::listing) returns it.
+/// All that a store has of one cluster. [`BackupStore::listing`](crate::backup::BackupStore::listing) returns it.
 #[non_exhaustive]
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Listing {
@@ -17,11 +17,11 @@ pub struct Listing {
     pub backups: Vec<Backup>,
     /// The entries with a flaw, the last written first. Show them wherever you show the backups.
     pub flawed: Vec<Flawed>,
-    /// The number of older manifests that a [recent listing](super::BackupStore::recent_listing) has
+    /// The number of older manifests that a [recent listing](crate::backup::BackupStore::recent_listing) has
     /// not read.
     #[doc(hidden)]
     pub unread: usize,
-    pub(super) acceptance: Option<Acceptance>,
+    pub(in crate::backup) acceptance: Option<Acceptance>,
 }
 
 /// A manifest that cannot be read, or whose backup has lost a file or has a time in the future.
@@ -67,8 +67,8 @@ pub enum Flaw {
 }
 
 impl Flaw {
-    pub(super) const UNSIGNED: &str = "has no signature";
-    pub(super) const WRONG_SIGNATURE: &str =
+    pub(in crate::backup) const UNSIGNED: &str = "has no signature";
+    pub(in crate::backup) const WRONG_SIGNATURE: &str =
         "was changed, or signed with a key that is not trusted";
 }
 

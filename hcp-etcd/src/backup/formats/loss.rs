@@ -6,11 +6,11 @@ use std::fmt;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::Backup;
+use crate::backup::Backup;
 use crate::snapshot::is_restored;
 
 /// A loss of data in etcd. Each later backup has this mark, until a restore or
-/// [`BackupStore::accept_loss`](super::BackupStore::accept_loss). No default chooses such a backup.
+/// [`BackupStore::accept_loss`](crate::backup::BackupStore::accept_loss). No default chooses such a backup.
 #[non_exhaustive]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Loss {
@@ -20,7 +20,7 @@ pub struct Loss {
     pub time: Timestamp,
     /// The revision at that time.
     pub revision: u64,
-    /// `true` if a recording has that revision. [`Moment::LastGood`](super::Moment::LastGood) names it.
+    /// `true` if a recording has that revision. [`Moment::LastGood`](crate::backup::Moment::LastGood) names it.
     #[serde(default)]
     pub is_recorded: bool,
     /// `true` if a person has accepted the state after the loss.
@@ -30,11 +30,11 @@ pub struct Loss {
 
 /// The stored decision of a person.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Acceptance {
+pub(in crate::backup) struct Acceptance {
     /// The time of the newest backup at the decision. A loss after that backup is not accepted.
-    pub(super) until: Timestamp,
+    pub(in crate::backup) until: Timestamp,
     /// The time of the decision.
-    pub(super) at: Timestamp,
+    pub(in crate::backup) at: Timestamp,
 }
 
 impl Loss {
@@ -53,7 +53,7 @@ impl Loss {
     }
 
     /// Returns the loss that a backup inherits from the one before it, or that lies between them.
-    pub(super) fn between(
+    pub(in crate::backup) fn between(
         previous: &Backup,
         inherited: Option<Self>,
         next: &Backup,
@@ -64,7 +64,7 @@ impl Loss {
         inherited.or_else(|| next.lacks_data_of(previous).then(|| Self::after(previous)))
     }
 
-    pub(super) fn after(good: &Backup) -> Self {
+    pub(in crate::backup) fn after(good: &Backup) -> Self {
         let (last_good, time, revision) = (good.id().to_owned(), good.time, good.revision);
         Self { last_good, time, revision, is_recorded: false, is_accepted: false }
     }
@@ -84,11 +84,11 @@ impl Backup {
         older.revision > self.revision || (older.born.is_some() && older.born != self.born)
     }
 
-    pub(super) fn is_restored_since(&self, older: &Self) -> bool {
+    pub(in crate::backup) fn is_restored_since(&self, older: &Self) -> bool {
         is_restored((older.cluster_id, older.revision), (self.cluster_id, self.revision))
     }
 
-    pub(super) fn apply(&mut self, acceptance: Option<Acceptance>) {
+    pub(in crate::backup) fn apply(&mut self, acceptance: Option<Acceptance>) {
         if let Some(loss) = &mut self.loss {
             loss.is_accepted = acceptance.is_some_and(|accepted| loss.time < accepted.until);
         }
@@ -99,7 +99,7 @@ impl Backup {
 /// the newest first.
 ///
 /// An emptied etcd has no OpenShift id, so a backup without one follows any earlier backup.
-pub(super) fn mark(
+pub(in crate::backup) fn mark(
     backups: &mut [Backup],
     acceptance: Option<Acceptance>,
     has_wrong_time: impl Fn(&Backup) -> bool,
@@ -140,7 +140,7 @@ mod tests {
 
     use super::*;
     use crate::backup::Retention;
-    use crate::backup::retention::tests::backup;
+    use crate::backup::history::retention::tests::backup;
 
     const RAISED: u64 = 3_600_000_000_000;
 

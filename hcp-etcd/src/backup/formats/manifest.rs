@@ -14,24 +14,24 @@ use crate::snapshot::{EncryptionKey, Sha256Digest};
 use crate::time::{after, whole_seconds};
 use crate::topology::{ClusterId, MemberName};
 
-use super::BackupError;
 use super::codec::Encoding;
-use super::continuous::Folded;
 use super::imported::Imported;
 use super::loss::Loss;
+use super::moment::Folded;
+use crate::backup::BackupError;
 
 /// The highest format that this version knows. Raise it if an older version would misread a manifest.
 const FORMAT: u32 = 2;
 /// The format of a plain snapshot without additions. Every version reads it.
-pub(super) const PLAIN_FORMAT: u32 = 1;
+pub(in crate::backup) const PLAIN_FORMAT: u32 = 1;
 /// The form of a time in a name.
-pub(super) const STEM: &str = "%Y%m%dT%H%M%S%.3fZ";
+pub(in crate::backup) const STEM: &str = "%Y%m%dT%H%M%S%.3fZ";
 /// The extensions of an attachment's file.
 const ATTACHMENT: &str = "json.age";
 /// The extension of a manifest's signature.
-pub(super) const SIGNATURE: &str = "minisig";
+pub(in crate::backup) const SIGNATURE: &str = "minisig";
 /// The name of a snapshot that is read from a file of this machine. No stored file has it.
-pub(super) const LOCAL_FILE: &str = "file.db";
+pub(in crate::backup) const LOCAL_FILE: &str = "file.db";
 
 /// The greatest difference between two clocks that count as right, as for S3.
 const CLOCKS_DIFFER: Duration = Duration::from_secs(15 * 60);
@@ -40,7 +40,7 @@ const CLOCKS_DIFFER: Duration = Duration::from_secs(15 * 60);
 #[non_exhaustive]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Backup {
-    pub(super) format: u32,
+    pub(in crate::backup) format: u32,
     /// The name of the cluster in the store.
     pub cluster: String,
     /// The backup contains every write that was acknowledged before this time. For an imported backup, this is
@@ -72,7 +72,7 @@ pub struct Backup {
     pub encryption_keys: Vec<EncryptionKey>,
     /// The encryption keys that are not known to be saved. Without them, the backup is incomplete.
     /// A key in a KMS is never among them.
-    /// Name saved keys with [`BackupStore::with_saved_keys`](super::BackupStore::with_saved_keys).
+    /// Name saved keys with [`BackupStore::with_saved_keys`](crate::backup::BackupStore::with_saved_keys).
     pub unsaved_keys: Vec<EncryptionKey>,
     /// The name of the snapshot file, beside the manifest.
     pub file: String,
@@ -87,54 +87,54 @@ pub struct Backup {
     pub loss: Option<Box<Loss>>,
     /// The snapshot file, unless it is plain.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) encoded: Option<Box<Encoded>>,
+    pub(in crate::backup) encoded: Option<Box<Encoded>>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) attachment: Option<Box<Attached>>,
+    pub(in crate::backup) attachment: Option<Box<Attached>>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) source: Option<Box<Source>>,
+    pub(in crate::backup) source: Option<Box<Source>>,
 }
 
 /// The entry of a manifest for the reports of the member. Version 0.1.1 has stored none.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Source {
+pub(in crate::backup) struct Source {
     /// The space quota in bytes, with which a drill runs.
-    pub(super) quota: Option<u64>,
+    pub(in crate::backup) quota: Option<u64>,
     /// The hash shortly before the snapshot, by which a recorder recognizes the history.
-    pub(super) hash: Option<HashKv>,
+    pub(in crate::backup) hash: Option<HashKv>,
 }
 
 /// The entry of a manifest for a compressed or encrypted file. Size and digest are those of the stored bytes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Encoded {
-    pub(super) size: u64,
-    pub(super) sha256: Sha256Digest,
+pub(in crate::backup) struct Encoded {
+    pub(in crate::backup) size: u64,
+    pub(in crate::backup) sha256: Sha256Digest,
     #[serde(flatten)]
-    pub(super) encoding: Encoding,
+    pub(in crate::backup) encoding: Encoding,
 }
 
 /// The entry of a manifest for an attachment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Attached {
+pub(in crate::backup) struct Attached {
     #[serde(flatten)]
-    pub(super) encoded: Encoded,
-    pub(super) saved_keys: Vec<String>,
-    /// See [`Backups::with_attachment_version`](super::Backups::with_attachment_version).
+    pub(in crate::backup) encoded: Encoded,
+    pub(in crate::backup) saved_keys: Vec<String>,
+    /// See [`Backups::with_attachment_version`](crate::backup::Backups::with_attachment_version).
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) version: Option<String>,
+    pub(in crate::backup) version: Option<String>,
     /// `true` if a new version has caused this backup between two scheduled ones.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(super) is_extra: bool,
+    pub(in crate::backup) is_extra: bool,
 }
 
 /// A file as it must be in the store.
-pub(super) struct StoredFile {
-    pub(super) path: Path,
-    pub(super) size: u64,
-    pub(super) sha256: Sha256Digest,
+pub(in crate::backup) struct StoredFile {
+    pub(in crate::backup) path: Path,
+    pub(in crate::backup) size: u64,
+    pub(in crate::backup) sha256: Sha256Digest,
 }
 
 impl Backup {
-    /// Returns the name for [`BackupStore::get`](super::BackupStore::get): that of the file, without its extensions.
+    /// Returns the name for [`BackupStore::get`](crate::backup::BackupStore::get): that of the file, without its extensions.
     #[must_use]
     pub fn id(&self) -> &str {
         id_of(&self.file)
@@ -146,7 +146,7 @@ impl Backup {
         self.encoded.is_none()
     }
 
-    /// Returns `true` if an [`Attachment`](super::Attachment) is stored beside the snapshot.
+    /// Returns `true` if an [`Attachment`](crate::backup::Attachment) is stored beside the snapshot.
     #[must_use]
     pub const fn has_attachment(&self) -> bool {
         self.attachment.is_some()
@@ -196,61 +196,61 @@ impl Backup {
     }
 
     /// Returns `true` if the clock was wrong when the backup was taken, or is wrong now.
-    pub(super) fn is_from_future(&self, now: Timestamp) -> bool {
+    pub(in crate::backup) fn is_from_future(&self, now: Timestamp) -> bool {
         self.time > after(now, CLOCKS_DIFFER)
     }
 
-    pub(super) fn is_local_file(&self) -> bool {
+    pub(in crate::backup) fn is_local_file(&self) -> bool {
         self.file == LOCAL_FILE
     }
 
-    pub(super) fn source(&self) -> Source {
+    pub(in crate::backup) fn source(&self) -> Source {
         self.source.as_deref().copied().unwrap_or_default()
     }
 
-    pub(super) fn path(&self) -> Path {
+    pub(in crate::backup) fn path(&self) -> Path {
         directory(&self.cluster).join(self.file.as_str())
     }
 
-    pub(super) fn attachment_path(&self) -> Path {
+    pub(in crate::backup) fn attachment_path(&self) -> Path {
         let name = self.file.split(".db").next().unwrap_or_default();
         directory(&self.cluster).join(format!("{name}.{ATTACHMENT}"))
     }
 
     /// The name has the id, so that two replicas which race for one manifest keep their signatures apart.
-    pub(super) fn signature_path(&self) -> Path {
+    pub(in crate::backup) fn signature_path(&self) -> Path {
         directory(&self.cluster).join(format!("{}.{SIGNATURE}", self.id()))
     }
 
-    pub(super) fn is_encrypted(&self) -> bool {
+    pub(in crate::backup) fn is_encrypted(&self) -> bool {
         self.encoded.as_ref().is_some_and(|encoded| encoded.encoding.is_encrypted())
     }
 
-    pub(super) fn snapshot_file(&self) -> StoredFile {
+    pub(in crate::backup) fn snapshot_file(&self) -> StoredFile {
         let sha256 = self.encoded.as_ref().map_or(self.sha256, |encoded| encoded.sha256);
         StoredFile { path: self.path(), size: self.stored_size(), sha256 }
     }
 
-    pub(super) fn attachment_file(&self) -> Option<StoredFile> {
+    pub(in crate::backup) fn attachment_file(&self) -> Option<StoredFile> {
         let Encoded { size, sha256, .. } = self.attachment.as_ref()?.encoded;
         Some(StoredFile { path: self.attachment_path(), size, sha256 })
     }
 
     /// Returns the oldest format that can describe this backup.
-    pub(super) const fn lowest_format(&self) -> u32 {
+    pub(in crate::backup) const fn lowest_format(&self) -> u32 {
         match (&self.encoded, &self.attachment, &self.imported) {
             (None, None, None) => PLAIN_FORMAT,
             _ => FORMAT,
         }
     }
 
-    pub(super) fn manifest_path(&self) -> Path {
+    pub(in crate::backup) fn manifest_path(&self) -> Path {
         let slot = self.file.split('-').next().unwrap_or_default();
         directory(&self.cluster).join(format!("{slot}.json"))
     }
 
     /// Parses the manifest that is stored as `object`.
-    pub(super) fn parse(json: &[u8], object: &Path) -> Result<Self, BackupError> {
+    pub(in crate::backup) fn parse(json: &[u8], object: &Path) -> Result<Self, BackupError> {
         #[derive(Deserialize)]
         struct Header {
             format: u32,
@@ -268,18 +268,18 @@ impl Backup {
 }
 
 /// Returns the id in the path of a snapshot. An id stays as it is.
-pub(super) fn id_of(file: &str) -> &str {
+pub(in crate::backup) fn id_of(file: &str) -> &str {
     let name = file.rsplit('/').next().unwrap_or(file);
     name.rsplit_once(".db").map_or(name, |(id, _)| id)
 }
 
 /// Returns the directory of a cluster in the store.
-pub(super) fn directory(cluster: &str) -> Path {
+pub(in crate::backup) fn directory(cluster: &str) -> Path {
     Path::from(cluster)
 }
 
 /// Refuses a cluster that would have no directory of its own.
-pub(super) fn check_name(cluster: &str) -> Result<(), BackupError> {
+pub(in crate::backup) fn check_name(cluster: &str) -> Result<(), BackupError> {
     if directory(cluster).as_ref().is_empty() {
         return Err(BackupError::Config(
             "the cluster name is empty; give the name under which its backups are stored"
@@ -290,17 +290,17 @@ pub(super) fn check_name(cluster: &str) -> Result<(), BackupError> {
 }
 
 /// Returns a name for a plain snapshot that no other process chooses.
-pub(super) fn new_file(slot: Timestamp) -> String {
+pub(in crate::backup) fn new_file(slot: Timestamp) -> String {
     format!("{}-{:016x}.db", stem(slot), RandomState::new().hash_one(()))
 }
 
 /// Returns the beginning of the names of a backup's files. `slot` is the time at which the backup was due.
-pub(super) fn stem(slot: Timestamp) -> String {
+pub(in crate::backup) fn stem(slot: Timestamp) -> String {
     slot.strftime(STEM).to_string()
 }
 
 /// Returns the [`stem`] in the name of a file, or `None` if the file does not belong to a backup.
-pub(super) fn stem_of(file: &Path) -> Option<&str> {
+pub(in crate::backup) fn stem_of(file: &Path) -> Option<&str> {
     let pattern = b"00000000T000000.000Z";
     let (stem, rest) = file.filename()?.split_at_checked(pattern.len())?;
     let fits = |(byte, expected): (u8, &u8)| {

@@ -6,7 +6,7 @@ use std::str::FromStr;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use crate::backup::error::not_recorded;
+use crate::backup::formats::error::not_recorded;
 use crate::backup::{Backup, BackupError};
 
 /// A state of etcd that was recorded. Its text is `latest`, `last-good`, a revision, or a time such as `2026-01-31T03:00:00Z`.

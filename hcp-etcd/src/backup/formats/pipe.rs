@@ -8,17 +8,17 @@ use tokio::sync::mpsc::{Receiver, Sender, channel};
 
 use crate::snapshot::{Hasher, Sha256Digest};
 
-use super::BackupError;
+use crate::backup::BackupError;
 
 /// The number of bytes that are read and hashed at once.
-pub(super) const PIECE: usize = 256 << 10;
+pub(in crate::backup) const PIECE: usize = 256 << 10;
 /// The number of pieces that may wait in a pipe.
 const WAITING: usize = 8;
 
 /// The length and the SHA-256 of a stream so far.
 #[derive(Clone, Default)]
-pub(super) struct Tally {
-    pub(super) size: u64,
+pub(in crate::backup) struct Tally {
+    pub(in crate::backup) size: u64,
     hasher: Hasher,
 }
 
@@ -30,17 +30,17 @@ struct Reader {
 }
 
 impl Tally {
-    pub(super) fn add(&mut self, piece: &[u8]) {
+    pub(in crate::backup) fn add(&mut self, piece: &[u8]) {
         self.size += piece.len() as u64;
         self.hasher.update(piece);
     }
 
-    pub(super) fn sha256(&self) -> Sha256Digest {
+    pub(in crate::backup) fn sha256(&self) -> Sha256Digest {
         self.hasher.digest()
     }
 
     /// Compares the stream of `object` with what it must be.
-    pub(super) fn check(
+    pub(in crate::backup) fn check(
         &self,
         object: &Path,
         size: u64,
@@ -57,26 +57,26 @@ impl Tally {
 }
 
 /// Creates a pipe to which a thread writes.
-pub(super) fn from_thread() -> (impl Write + Send, Receiver<Vec<u8>>) {
+pub(in crate::backup) fn from_thread() -> (impl Write + Send, Receiver<Vec<u8>>) {
     let (sender, receiver) = channel(WAITING);
     (Writer(sender), receiver)
 }
 
 /// Creates a pipe from which a thread reads.
-pub(super) fn to_thread() -> (Sender<Bytes>, impl Read + Send) {
+pub(in crate::backup) fn to_thread() -> (Sender<Bytes>, impl Read + Send) {
     let (sender, pieces) = channel(WAITING);
     (sender, Reader { pieces, current: Cursor::default() })
 }
 
 /// Copies a stream to its end, and returns its CRC-32C.
-pub(super) fn copy_with_crc(input: impl Read, output: impl Write) -> io::Result<u32> {
+pub(in crate::backup) fn copy_with_crc(input: impl Read, output: impl Write) -> io::Result<u32> {
     let mut crc = 0;
     copy(input, output, |piece| crc = crc32c::crc32c_append(crc, piece))?;
     Ok(crc)
 }
 
 /// Copies a stream to its end, and shows each piece to `observe`.
-pub(super) fn copy(
+pub(in crate::backup) fn copy(
     mut input: impl Read,
     mut output: impl Write,
     mut observe: impl FnMut(&[u8]),

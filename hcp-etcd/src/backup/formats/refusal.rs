@@ -1,12 +1,22 @@
 //! [`RestoreRefusal`]: the reasons why a restore of a plain etcd does not begin.
 
+use std::fmt;
 use std::path::PathBuf;
 
 use jiff::Timestamp;
+use serde::Serialize;
 
-use super::Survivor;
-use crate::backup::BackupError;
 use crate::topology::MemberName;
+
+/// A member whose data are newer than those of the restore.
+#[non_exhaustive]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Survivor {
+    /// The member.
+    pub member: MemberName,
+    /// The revision of its data.
+    pub revision: u64,
+}
 
 /// The reason why a restore has changed nothing. `Display` ends with the remedy.
 #[non_exhaustive]
@@ -99,8 +109,8 @@ pub enum RestoreRefusal {
     TooLate,
 }
 
-impl From<RestoreRefusal> for BackupError {
-    fn from(refusal: RestoreRefusal) -> Self {
-        Self::Refused(Box::new(refusal))
+impl fmt::Display for Survivor {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} has newer data, up to revision {}", self.member, self.revision)
     }
 }

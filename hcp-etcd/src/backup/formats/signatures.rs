@@ -6,19 +6,19 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use object_store::ObjectMeta;
 use object_store::path::Path;
 
-use super::BackupError;
 use super::error::NO_SIGNING_KEY;
 use super::manifest::SIGNATURE;
 #[cfg(feature = "signatures")]
 use super::signing_keys::{SigningKey, TrustedKeys};
+use crate::backup::BackupError;
 
 /// Without the feature `signatures`, a store neither makes nor requires any.
 #[derive(Clone, Default)]
-pub(super) struct Signatures {
+pub(in crate::backup) struct Signatures {
     #[cfg(feature = "signatures")]
-    pub(super) own: Option<SigningKey>,
+    pub(in crate::backup) own: Option<SigningKey>,
     #[cfg(feature = "signatures")]
-    pub(super) trusted: Option<TrustedKeys>,
+    pub(in crate::backup) trusted: Option<TrustedKeys>,
     ignored: Arc<Ignored>,
 }
 
@@ -31,14 +31,14 @@ struct Ignored {
 
 impl Signatures {
     /// Remembers whether the files from which a caller chooses a backup have signatures.
-    pub(super) fn notice(&self, files: &[ObjectMeta]) {
+    pub(in crate::backup) fn notice(&self, files: &[ObjectMeta]) {
         if files.iter().any(|file| file.location.extension() == Some(SIGNATURE)) {
             self.ignored.are_listed.store(true, Ordering::Relaxed);
         }
     }
 
     /// Warns once if data are read from a store with signatures, but without trusted keys.
-    pub(super) fn warn_if_ignored(&self) {
+    pub(in crate::backup) fn warn_if_ignored(&self) {
         if !self.are_required()
             && self.ignored.are_listed.load(Ordering::Relaxed)
             && !self.ignored.has_warned.swap(true, Ordering::Relaxed)
@@ -51,7 +51,7 @@ impl Signatures {
     }
 
     /// Refuses to write a backup that this store would refuse to read.
-    pub(super) fn check_writable(&self) -> Result<(), BackupError> {
+    pub(in crate::backup) fn check_writable(&self) -> Result<(), BackupError> {
         if !self.are_required() || self.trusts_itself() {
             return Ok(());
         }
@@ -60,14 +60,14 @@ impl Signatures {
     }
 
     /// Returns a line of JSON, and a line with its signature or `null`.
-    pub(super) fn signed_lines(&self, json: &[u8]) -> Result<Vec<u8>, BackupError> {
+    pub(in crate::backup) fn signed_lines(&self, json: &[u8]) -> Result<Vec<u8>, BackupError> {
         let signature = self.sign(json)?;
         let signature = serde_json::json!(signature.as_deref().map(String::from_utf8_lossy));
         Ok([json, format!("\n{signature}\n").as_bytes()].concat())
     }
 
     /// Checks two such lines, if the store has trusted keys.
-    pub(super) fn check_lines(
+    pub(in crate::backup) fn check_lines(
         &self,
         object: &Path,
         json: &[u8],
@@ -81,7 +81,7 @@ impl Signatures {
     }
 
     /// Refuses the manifest that is stored as `object`, unless a trusted key has signed it.
-    pub(super) fn check(
+    pub(in crate::backup) fn check(
         &self,
         object: &Path,
         manifest: &[u8],
@@ -96,15 +96,15 @@ impl Signatures {
 
 #[cfg(feature = "signatures")]
 impl Signatures {
-    pub(super) const fn are_made(&self) -> bool {
+    pub(in crate::backup) const fn are_made(&self) -> bool {
         self.own.is_some()
     }
 
-    pub(super) const fn are_required(&self) -> bool {
+    pub(in crate::backup) const fn are_required(&self) -> bool {
         self.trusted.is_some()
     }
 
-    pub(super) fn sign(&self, manifest: &[u8]) -> Result<Option<Vec<u8>>, BackupError> {
+    pub(in crate::backup) fn sign(&self, manifest: &[u8]) -> Result<Option<Vec<u8>>, BackupError> {
         self.own.as_ref().map(|key| key.sign(manifest)).transpose()
     }
 
@@ -120,15 +120,15 @@ impl Signatures {
 #[cfg(not(feature = "signatures"))]
 #[expect(clippy::unused_self, clippy::unnecessary_wraps, reason = "only the feature has keys")]
 impl Signatures {
-    pub(super) const fn are_made(&self) -> bool {
+    pub(in crate::backup) const fn are_made(&self) -> bool {
         false
     }
 
-    pub(super) const fn are_required(&self) -> bool {
+    pub(in crate::backup) const fn are_required(&self) -> bool {
         false
     }
 
-    pub(super) const fn sign(&self, _: &[u8]) -> Result<Option<Vec<u8>>, BackupError> {
+    pub(in crate::backup) const fn sign(&self, _: &[u8]) -> Result<Option<Vec<u8>>, BackupError> {
         Ok(None)
     }
 

@@ -8,8 +8,8 @@ use std::sync::Arc;
 
 use minisign::{PublicKey, SecretKey, SecretKeyBox, SignatureBox};
 
-use super::BackupError;
 use super::key_file::{parse_lines, read};
+use crate::backup::BackupError;
 
 /// The private key that signs backups. The text is that of the file of `minisign -G -W`, which has no password.
 #[derive(Clone)]
@@ -45,7 +45,7 @@ impl SigningKey {
         only.ok_or_else(|| "there are several private keys; keep one".to_owned())
     }
 
-    pub(super) fn sign(&self, content: &[u8]) -> Result<Vec<u8>, BackupError> {
+    pub(in crate::backup) fn sign(&self, content: &[u8]) -> Result<Vec<u8>, BackupError> {
         let signed = minisign::sign(Some(&self.public), &self.private, content, None, None);
         let failed = |error| BackupError::Config(format!("the signing key fails: {error}"));
         Ok(signed.map_err(failed)?.to_bytes())
@@ -66,11 +66,11 @@ impl TrustedKeys {
         Ok(Self(parse_lines(text, expected, |line| PublicKey::from_base64(line).ok())?.into()))
     }
 
-    pub(super) fn contain(&self, key: &SigningKey) -> bool {
+    pub(in crate::backup) fn contain(&self, key: &SigningKey) -> bool {
         self.0.contains(&key.public)
     }
 
-    pub(super) fn have_signed(&self, content: &[u8], signature: &[u8]) -> bool {
+    pub(in crate::backup) fn have_signed(&self, content: &[u8], signature: &[u8]) -> bool {
         let Ok(signature) = SignatureBox::from_string(&String::from_utf8_lossy(signature)) else {
             return false;
         };

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::chain::{Chain, ChainId};
 use super::clock_watch::Times;
 use crate::backup::Backup;
-use crate::backup::manifest::directory;
+use crate::backup::formats::manifest::directory;
 
 /// The extension of its file. That is beside the manifests, where older versions ignore it.
 pub(in crate::backup) const EXTENSION: &str = "clock-step";
@@ -24,12 +24,12 @@ pub(in crate::backup) struct ClockStep {
     /// The ids of the earlier backups with later times.
     earlier_backups: Vec<String>,
     /// The times that occurred twice.
-    pub(super) repeated: Vec<Times>,
+    pub(in crate::backup) repeated: Vec<Times>,
 }
 
 impl ClockStep {
     /// Returns the record that the chain of `base` needs, if any. `chains` and `taken` precede it.
-    pub(super) fn of<'a>(
+    pub(in crate::backup) fn of<'a>(
         base: &Backup,
         chains: &[Chain],
         taken: impl Iterator<Item = &'a Backup>,
@@ -53,12 +53,12 @@ impl ClockStep {
         directory(cluster).join(format!("{}.{EXTENSION}", self.chain))
     }
 
-    pub(super) fn begins(&self, chain: &Chain) -> bool {
+    pub(in crate::backup) fn begins(&self, chain: &Chain) -> bool {
         self.chain == chain.id.name()
     }
 
     /// A chain that has grown since is not earlier, but simultaneous.
-    pub(super) fn follows_chain(&self, chain: &Chain) -> bool {
+    pub(in crate::backup) fn follows_chain(&self, chain: &Chain) -> bool {
         self.earlier_chains.get(&chain.id.name()) >= Some(&chain.last_revision())
     }
 
@@ -66,12 +66,12 @@ impl ClockStep {
         self.earlier_backups.iter().any(|id| id == backup.id())
     }
 
-    pub(super) fn precedes_backup(&self, backup: &Backup) -> bool {
+    pub(in crate::backup) fn precedes_backup(&self, backup: &Backup) -> bool {
         self.began <= backup.time && !self.follows_backup(backup)
     }
 
     /// Returns the last time to which this record applies.
-    pub(super) fn end(&self) -> Timestamp {
+    pub(in crate::backup) fn end(&self) -> Timestamp {
         self.repeated.iter().map(|times| *times.end()).fold(self.began, Timestamp::max)
     }
 }

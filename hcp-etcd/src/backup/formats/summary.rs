@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::Backup;
+use crate::backup::Backup;
 
 /// The facts about a backup that fit into the status of a custom resource.
 // A manifest does not fit: it has numbers above `i64::MAX`, which Kubernetes rounds.
@@ -42,7 +42,7 @@ pub struct BackupSummary {
 
 impl Backup {
     /// Returns the facts for the status of a custom resource. With their `cluster` and `id`,
-    /// [`BackupStore::get`](super::BackupStore::get) finds this backup again.
+    /// [`BackupStore::get`](crate::backup::BackupStore::get) finds this backup again.
     #[must_use]
     pub fn summary(&self) -> BackupSummary {
         BackupSummary {

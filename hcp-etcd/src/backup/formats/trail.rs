@@ -17,7 +17,7 @@ const DISTANCES: [usize; 6] = [LONGEST, 256, 32, 4, 1, 0];
 pub(in crate::backup) struct Mark(pub(in crate::backup) u64, pub(in crate::backup) u32);
 
 /// The marks of the last revisions. It is never empty.
-pub(super) struct Trail(VecDeque<Mark>);
+pub(in crate::backup) struct Trail(VecDeque<Mark>);
 
 /// The part of a segment's header that ties it to one history. Version 0.1.1 has stored none.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -47,15 +47,15 @@ impl Mark {
 }
 
 impl Trail {
-    pub(super) fn new(start: Mark) -> Self {
+    pub(in crate::backup) fn new(start: Mark) -> Self {
         Self([start].into())
     }
 
-    pub(super) fn end(&self) -> Mark {
+    pub(in crate::backup) fn end(&self) -> Mark {
         self.before_end(0)
     }
 
-    pub(super) fn push(&mut self, changes: &[Change]) {
+    pub(in crate::backup) fn push(&mut self, changes: &[Change]) {
         self.0.push_back(self.end().then(changes));
         if self.0.len() > LONGEST + 1 {
             self.0.pop_front();
@@ -63,7 +63,7 @@ impl Trail {
     }
 
     /// Returns the marks to store, the oldest first.
-    pub(super) fn marks(&self) -> Vec<Mark> {
+    pub(in crate::backup) fn marks(&self) -> Vec<Mark> {
         let mut marks = DISTANCES.map(|distance| self.before_end(distance)).to_vec();
         marks.dedup();
         marks

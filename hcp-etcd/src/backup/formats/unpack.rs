@@ -15,33 +15,33 @@ const HEAD: u64 = 512;
 const TAR_MAGIC_AT: usize = 257;
 
 /// The side of the copy that has failed.
-pub(super) enum Failure {
+pub(in crate::backup) enum Failure {
     Input(ImportProblem),
     Output(io::Error),
 }
 
 /// The bytes to import.
-pub(super) enum Input {
+pub(in crate::backup) enum Input {
     File(File),
     Stream(Box<dyn Read + Send>),
 }
 
 /// The destination of a database.
 #[derive(Clone, Copy)]
-pub(super) struct Output<'a> {
-    pub(super) file: &'a File,
+pub(in crate::backup) struct Output<'a> {
+    pub(in crate::backup) file: &'a File,
     /// The greatest number of bytes.
-    pub(super) limit: u64,
+    pub(in crate::backup) limit: u64,
     /// The directory for the copy of a zip file, which cannot be read as a stream.
     #[cfg_attr(not(feature = "compression"), expect(dead_code, reason = "only zip needs it"))]
-    pub(super) scratch: &'a Path,
+    pub(in crate::backup) scratch: &'a Path,
 }
 
 /// A stream whose first bytes are known.
 type Peeked<R> = io::Chain<Cursor<Vec<u8>>, R>;
 
 impl Input {
-    pub(super) fn open(path: &Path) -> Result<Self, Failure> {
+    pub(in crate::backup) fn open(path: &Path) -> Result<Self, Failure> {
         // Opening a pipe would wait for its writer.
         if !fs::metadata(path).map_err(unreadable(None))?.is_file() {
             return Err(Failure::Input(ImportProblem::NotAFile));
@@ -60,7 +60,10 @@ impl Read for Input {
 }
 
 /// Writes the database. Returns the format of its compression, and its size.
-pub(super) fn unpack(input: Input, output: Output<'_>) -> Result<(Option<Archive>, u64), Failure> {
+pub(in crate::backup) fn unpack(
+    input: Input,
+    output: Output<'_>,
+) -> Result<(Option<Archive>, u64), Failure> {
     let mut input = peek(input).map_err(unreadable(None))?;
     let archive = match head(&input) {
         [0x1f, 0x8b, ..] => Archive::Gzip,

@@ -8,13 +8,13 @@ use std::time::Duration;
 use jiff::Timestamp;
 use object_store::path::Path;
 
-use super::chain::{Chain, ChainId, SegmentFile};
-use super::clock_watch::SKEW;
-use super::last_proof::LastProof;
-use super::moment::{Recorded, Span, Unusable};
-use super::step::ClockStep;
 use crate::backup::Backup;
-use crate::backup::loss::Acceptance;
+use crate::backup::formats::chain::{Chain, ChainId, SegmentFile};
+use crate::backup::formats::clock_watch::SKEW;
+use crate::backup::formats::last_proof::LastProof;
+use crate::backup::formats::loss::Acceptance;
+use crate::backup::formats::moment::{Recorded, Span, Unusable};
+use crate::backup::formats::step::ClockStep;
 use crate::time::after;
 
 /// The revision of an etcd without any write. It has no event, and its snapshot says 0.
@@ -127,7 +127,7 @@ impl Coverage {
     }
 
     /// Returns the backups that were taken of a running etcd.
-    pub(super) fn taken(&self) -> impl Iterator<Item = &Backup> {
+    pub(in crate::backup) fn taken(&self) -> impl Iterator<Item = &Backup> {
         self.backups.iter().filter(|backup| backup.imported.is_none())
     }
 
@@ -148,7 +148,7 @@ impl Coverage {
     }
 
     /// Returns `true` if a backup has a time after `now`, and no record puts it before this chain.
-    pub(super) fn has_future_backup(&self, chain: &Chain, now: Timestamp) -> bool {
+    pub(in crate::backup) fn has_future_backup(&self, chain: &Chain, now: Timestamp) -> bool {
         let mut future = self.taken().filter(|backup| backup.time > after(now, SKEW));
         future.any(|backup| self.stepped_order(backup, chain).is_none())
     }

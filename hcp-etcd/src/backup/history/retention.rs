@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde::{Deserialize, Serialize};
 
-use super::Backup;
+use crate::backup::Backup;
 
 const HOUR: i64 = 60 * 60;
 const DAY: i64 = 24 * HOUR;
@@ -28,7 +28,7 @@ const DAY: i64 = 24 * HOUR;
 #[serde(default, deny_unknown_fields)]
 pub struct Retention {
     /// The number of newest backups, whenever they were taken. An
-    /// [extra backup](super::Backups::with_attachment_version) displaces no scheduled one.
+    /// [extra backup](crate::backup::Backups::with_attachment_version) displaces no scheduled one.
     pub last: usize,
     /// The number of hours for which one backup is kept.
     pub hourly: usize,
@@ -102,7 +102,7 @@ fn periods_of(backup: &Backup) -> [i64; 4] {
 }
 
 #[cfg(test)]
-pub(super) mod tests {
+pub(in crate::backup) mod tests {
     use jiff::SignedDuration;
     use proptest::prelude::*;
 
@@ -112,7 +112,7 @@ pub(super) mod tests {
 
     const NOW: &str = "2026-12-17T10:15:00Z";
 
-    pub(in super::super) fn backup(hours_ago: i64, cluster_id: u64, is_complete: bool) -> Backup {
+    pub(in crate::backup) fn backup(hours_ago: i64, cluster_id: u64, is_complete: bool) -> Backup {
         let now: Timestamp = NOW.parse().unwrap();
         let key = EncryptionKey { provider: "aescbc".into(), name: "key1".into() };
         Backup {

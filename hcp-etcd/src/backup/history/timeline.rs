@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::batch::Backlog;
-use super::clock_watch::{SKEW, Times};
+use crate::backup::formats::batch::Backlog;
+use crate::backup::formats::clock_watch::{SKEW, Times};
 use crate::time::{after, before};
 
 /// The precision of the times of arrivals and of files.
@@ -35,7 +35,7 @@ pub(in crate::backup) enum Cause {
 }
 
 impl Doubt {
-    pub(super) fn repeated(times: &Times) -> Self {
+    pub(in crate::backup) fn repeated(times: &Times) -> Self {
         let (before, after) = (before(*times.start(), TICK), after(*times.end(), TICK));
         Self { cause: Cause::Repeated, before: Some(before), after: Some(after) }
     }

@@ -12,7 +12,7 @@ use tokio::task::yield_now;
 use super::BackupStore;
 use super::objects::entry_of;
 use crate::backup::BackupError;
-use crate::backup::manifest::stem_of;
+use crate::backup::formats::manifest::stem_of;
 
 /// The bytes of unmerged segments that all recorders of a store keep together.
 const SEGMENT_BYTES: usize = 64 << 20;

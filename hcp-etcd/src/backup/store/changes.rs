@@ -6,9 +6,9 @@ use futures_util::TryStreamExt as _;
 use object_store::path::Path;
 
 use super::BackupStore;
-use crate::backup::continuous::batch::Arrived;
-use crate::backup::continuous::coverage::Coverage;
-use crate::backup::error::not_recorded;
+use crate::backup::formats::batch::Arrived;
+use crate::backup::formats::error::not_recorded;
+use crate::backup::history::coverage::Coverage;
 use crate::backup::{BackupError, ChangeKind, Changes, Recorded, RecordedChange};
 
 impl BackupStore {

@@ -4,8 +4,8 @@ use futures_util::{StreamExt as _, TryStreamExt as _};
 use object_store::path::Path;
 use tokio::io::sink;
 
-use crate::backup::codec::Encoding;
-use crate::backup::manifest::{SIGNATURE, directory, new_file};
+use crate::backup::formats::codec::Encoding;
+use crate::backup::formats::manifest::{SIGNATURE, directory, new_file};
 use crate::backup::{Backup, BackupError, Checked, StoreTrial, Unchecked, Weakening};
 use crate::clock::{Clock, SystemClock};
 

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use super::{BackupStore, FoldRecipe, LocalFold};
-use crate::backup::error::not_recorded;
+use crate::backup::formats::error::not_recorded;
 use crate::backup::{Backup, BackupError, Moment};
 
 /// The data that a restore asks for.

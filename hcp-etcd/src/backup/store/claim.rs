@@ -13,7 +13,7 @@ use tracing::{info, warn};
 
 use super::BackupStore;
 use crate::backup::BackupError;
-use crate::backup::manifest::{directory, stem};
+use crate::backup::formats::manifest::{directory, stem};
 use crate::clock::{Clock as _, SystemClock};
 use crate::time::after;
 

@@ -5,8 +5,8 @@ use object_store::path::Path;
 
 use super::{BackupStore, READERS};
 use crate::backup::BackupError;
-use crate::backup::continuous::chain::chains_of;
-use crate::backup::manifest::stem_of;
+use crate::backup::formats::chain::chains_of;
+use crate::backup::formats::manifest::stem_of;
 
 /// The parts of the longest name, such as `clusters/prod`.
 const DEPTH: usize = 2;

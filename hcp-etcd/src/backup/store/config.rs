@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use object_store::path::Path;
 use serde::{Deserialize, Serialize};
 
-use super::{BackupError, BackupStore, S3Config};
+use crate::backup::{BackupError, BackupStore, S3Config};
 
 /// The place of backups. It has no secrets: credentials come from the environment, as for the cloud's own tools.
 #[non_exhaustive]
@@ -123,13 +123,13 @@ impl StoreConfig {
             ("s3", &[bucket]) => self.s3(bucket),
             #[cfg(feature = "gcs")]
             ("gs", &[bucket]) => {
-                let mut config = super::GcsConfig::new(bucket);
+                let mut config = crate::backup::GcsConfig::new(bucket);
                 config.endpoint.clone_from(&self.endpoint);
                 BackupStore::gcs(&config)
             }
             #[cfg(feature = "azure")]
             ("azure", &[account, container]) => {
-                let mut config = super::AzureConfig::new(account, container);
+                let mut config = crate::backup::AzureConfig::new(account, container);
                 config.endpoint.clone_from(&self.endpoint);
                 BackupStore::azure(&config)
             }
@@ -155,10 +155,10 @@ impl StoreConfig {
     #[cfg(feature = "signatures")]
     fn with_signatures(&self, mut store: BackupStore) -> Result<BackupStore, BackupError> {
         if let Some(file) = &self.signing_key_file {
-            store = store.with_signing_key(super::SigningKey::read(file)?);
+            store = store.with_signing_key(crate::backup::SigningKey::read(file)?);
         }
         if let Some(file) = &self.trusted_keys_file {
-            store = store.with_trusted_keys(super::TrustedKeys::read(file)?);
+            store = store.with_trusted_keys(crate::backup::TrustedKeys::read(file)?);
         }
         Ok(store)
     }
@@ -173,7 +173,7 @@ impl StoreConfig {
 
     #[cfg(feature = "age")]
     fn with_keys(&self, mut store: BackupStore) -> Result<BackupStore, BackupError> {
-        use super::{Identities, Recipients};
+        use crate::backup::{Identities, Recipients};
 
         if let Some(file) = &self.identity_file {
             store = store.with_identities(Identities::read(file)?);

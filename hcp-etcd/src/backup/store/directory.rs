@@ -11,8 +11,8 @@ use object_store::path::Path;
 use super::BackupStore;
 use super::objects::failed;
 use crate::backup::BackupError;
-use crate::backup::error::unusable_file;
-use crate::backup::manifest::{directory, stem_of};
+use crate::backup::formats::error::unusable_file;
+use crate::backup::formats::manifest::{directory, stem_of};
 
 const OWNER: u32 = 0o700;
 const GROUP: u32 = 0o070;

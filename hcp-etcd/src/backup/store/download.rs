@@ -11,10 +11,10 @@ use tokio::task::spawn_blocking;
 use tracing::warn;
 
 use crate::backup::BackupError;
-use crate::backup::codec::Encoding;
-use crate::backup::manifest::StoredFile;
-use crate::backup::pipe::{self, Tally};
-use crate::backup::retries::Outage;
+use crate::backup::clouds::retries::Outage;
+use crate::backup::formats::codec::Encoding;
+use crate::backup::formats::manifest::StoredFile;
+use crate::backup::formats::pipe::{self, Tally};
 
 use super::BackupStore;
 

@@ -20,8 +20,8 @@ use crate::counted::counted;
 use crate::health::{Alarm, AlarmKind};
 use crate::snapshot::{RestoreError, RestoreMember, alarms, inspect};
 
-use super::error::NO_ETCD;
-use super::{Backup, BackupError, BackupStore, Scratch};
+use crate::backup::formats::error::NO_ETCD;
+use crate::backup::{Backup, BackupError, BackupStore, Scratch};
 
 /// The member's peer URL. No process listens there, not even a real etcd of this machine.
 const PEER: &str = "http://localhost:1";
@@ -123,7 +123,7 @@ impl BackupStore {
 impl BackupStore {
     /// Returns the reason why no drill of this store's backups can run here, with its remedy.
     #[cfg(feature = "metrics")]
-    pub(super) async fn check_drills(&self) -> Result<(), String> {
+    pub(in crate::backup) async fn check_drills(&self) -> Result<(), String> {
         if self.codec.for_snapshots().is_encrypted() && !self.codec.has_identities() {
             return Err("the backups are encrypted; give the store the private key".to_owned());
         }

@@ -11,8 +11,8 @@ use tokio::fs::File;
 use tokio::io::{AsyncWrite, sink};
 use tokio::task::spawn_blocking;
 
-use crate::backup::error::unusable_file;
-use crate::backup::scratch::unnamed_file;
+use crate::backup::formats::error::unusable_file;
+use crate::backup::store::scratch::unnamed_file;
 use crate::backup::{Backup, BackupError, Scratch};
 use crate::grpc::Secret;
 use crate::snapshot::{Index, RestoreError, RestoreMember, RestoreOptions, Restored, restore_with};
@@ -259,7 +259,7 @@ mod tests {
     use sha2::{Digest, Sha256};
 
     use super::*;
-    use crate::backup::retention::tests::backup;
+    use crate::backup::history::retention::tests::backup;
 
     #[tokio::test]
     async fn a_copy_on_a_full_disk_is_no_copy() {

@@ -7,10 +7,10 @@ use rustls::ClientConfig;
 
 use crate::grpc::Secret;
 
-use super::environment::Environment;
-use super::http::{Http, is_url};
-use super::retries::quick_retries;
-use super::{BackupError, BackupStore};
+use crate::backup::clouds::environment::Environment;
+use crate::backup::clouds::http::{Http, is_url};
+use crate::backup::clouds::retries::quick_retries;
+use crate::backup::{BackupError, BackupStore};
 
 const FEDERATED: &str = "credentials of the type external_account (workload identity federation) are not supported; \
                          use the key of a service account, or the identity of a pod in GKE";

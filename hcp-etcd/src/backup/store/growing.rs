@@ -11,7 +11,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// A reader that blocks at the end of its file, until the writer says that the file is good.
 /// So a slow reader never holds up the writer, and never takes a bad file for complete.
-pub(super) struct Growing {
+pub(in crate::backup) struct Growing {
     file: File,
     offset: u64,
     /// `None` once the file is complete.
@@ -20,7 +20,7 @@ pub(super) struct Growing {
 
 impl Growing {
     /// Send to the channel when the file is complete. Dropping it before makes the reader fail.
-    pub(super) fn new(file: File) -> (Self, Sender<()>) {
+    pub(in crate::backup) fn new(file: File) -> (Self, Sender<()>) {
         let (sender, end) = channel();
         (Self { file, offset: 0, end: Some(end) }, sender)
     }

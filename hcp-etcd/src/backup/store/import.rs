@@ -9,12 +9,12 @@ use jiff::Timestamp;
 use object_store::memory::InMemory;
 use tokio::task::spawn_blocking;
 
-use crate::backup::error::unusable_file;
-use crate::backup::manifest::{LOCAL_FILE, PLAIN_FORMAT, check_name, new_file};
-use crate::backup::pipe::copy_with_crc;
-use crate::backup::scratch::unnamed_file;
-use crate::backup::source::{CLUSTER_VERSION, openshift_id_in};
-use crate::backup::unpack::{Failure, Input, Output, unpack};
+use crate::backup::formats::error::unusable_file;
+use crate::backup::formats::manifest::{LOCAL_FILE, PLAIN_FORMAT, check_name, new_file};
+use crate::backup::formats::pipe::copy_with_crc;
+use crate::backup::formats::unpack::{Failure, Input, Output, unpack};
+use crate::backup::store::scratch::unnamed_file;
+use crate::backup::store::source::{CLUSTER_VERSION, openshift_id_in};
 use crate::backup::{
     Archive, Backup, BackupError, ImportOptions, ImportProblem, Imported, ImportedKind,
 };

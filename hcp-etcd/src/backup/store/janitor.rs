@@ -10,11 +10,11 @@ const SCRIPT: &str = r#"trap '' HUP INT TERM; read -r _; kill -s TERM 0; rm -rf 
 
 /// Removes a directory and ends its own process group, unless the value is dropped first.
 #[derive(Debug)]
-pub(super) struct Janitor(Child);
+pub(in crate::backup) struct Janitor(Child);
 
 impl Janitor {
     /// Fails on a system without `/bin/sh`.
-    pub(super) fn start(directory: &Path) -> io::Result<Self> {
+    pub(in crate::backup) fn start(directory: &Path) -> io::Result<Self> {
         let mut shell = Command::new("/bin/sh");
         shell.args(["-c", SCRIPT, "hcp-janitor"]).arg(directory);
         // A terminal and `timeout` signal our whole group.
@@ -23,7 +23,7 @@ impl Janitor {
     }
 
     /// Returns the group for programs that must not outlive this process.
-    pub(super) fn process_group(&self) -> Option<i32> {
+    pub(in crate::backup) fn process_group(&self) -> Option<i32> {
         self.0.id().try_into().ok()
     }
 }

@@ -10,8 +10,8 @@ use object_store::ObjectMeta;
 use object_store::path::Path;
 use tracing::warn;
 
-use crate::backup::loss::{Acceptance, mark};
-use crate::backup::manifest::{StoredFile, directory, id_of, stem_of};
+use crate::backup::formats::loss::{Acceptance, mark};
+use crate::backup::formats::manifest::{StoredFile, directory, id_of, stem_of};
 use crate::backup::{Backup, BackupError, Flaw, Flawed, Listing};
 use crate::clock::{Clock, SystemClock};
 use crate::time::after;

@@ -15,9 +15,9 @@ use tokio::task::spawn_blocking;
 use super::BackupStore;
 use super::fold::OldValues;
 use super::target::Target;
-use crate::backup::continuous::coverage::Coverage;
-use crate::backup::error::not_recorded;
-use crate::backup::pipe::PIECE;
+use crate::backup::formats::error::not_recorded;
+use crate::backup::formats::pipe::PIECE;
+use crate::backup::history::coverage::Coverage;
 use crate::backup::{Backup, BackupError, Moment};
 
 /// A fold in a file without a name, which lasts as long as a clone of its `store`.

@@ -6,10 +6,10 @@ use tracing::warn;
 
 use super::BackupStore;
 use super::objects::entry_of;
-use crate::backup::continuous::chain::Chain;
-use crate::backup::continuous::step::{self, ClockStep};
-use crate::backup::loss::Acceptance;
-use crate::backup::manifest::directory;
+use crate::backup::formats::chain::Chain;
+use crate::backup::formats::loss::Acceptance;
+use crate::backup::formats::manifest::directory;
+use crate::backup::formats::step::{self, ClockStep};
 use crate::backup::{Backup, BackupError, Loss};
 use crate::clock::{Clock as _, SystemClock};
 use crate::grpc::Client;

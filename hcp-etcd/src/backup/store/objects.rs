@@ -12,8 +12,8 @@ use object_store::path::Path;
 use object_store::{Error, ObjectMeta, ObjectStoreExt, PutMode, PutPayload};
 
 use super::BackupStore;
-use crate::backup::error::{DENIED, LASTING};
-use crate::backup::manifest::{directory, stem};
+use crate::backup::formats::error::{DENIED, LASTING};
+use crate::backup::formats::manifest::{directory, stem};
 use crate::backup::{Backup, BackupError};
 
 /// The greatest length of a manifest in bytes. The rest of a longer file is not read.

@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use object_store::path::Path;
 use tracing::warn;
 
-use crate::backup::manifest::stem_of;
+use crate::backup::formats::manifest::stem_of;
 use crate::backup::{Backup, BackupError, Retention};
 use crate::clock::{Clock, SystemClock};
 use crate::time::after;

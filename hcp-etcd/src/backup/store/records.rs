@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::BackupStore;
 use crate::backup::BackupError;
-use crate::backup::error::damaged;
+use crate::backup::formats::error::damaged;
 
 const FORMAT: u32 = 1;
 

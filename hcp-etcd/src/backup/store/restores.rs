@@ -7,8 +7,8 @@ use tracing::warn;
 use super::BackupStore;
 use super::objects::entry_of;
 use crate::backup::BackupError;
-use crate::backup::manifest::directory;
-use crate::backup::restore::{Run, SharedRun};
+use crate::backup::formats::manifest::directory;
+use crate::backup::tasks::restore::{Run, SharedRun};
 use crate::snapshot::raised_revision;
 use crate::topology::MemberName;
 

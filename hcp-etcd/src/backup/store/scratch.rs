@@ -8,8 +8,8 @@ use std::time::Duration;
 use tempfile::TempDir;
 use tracing::warn;
 
-use super::error::{BackupError, unusable_file};
 use super::janitor::Janitor;
+use crate::backup::formats::error::{BackupError, unusable_file};
 
 /// The beginning of the names of directories for temporary files. Old ones are removed, so no person may choose such a name.
 const SCRATCH: &str = ".hcp-tmp-7f3a-";
@@ -29,7 +29,7 @@ pub struct Scratch {
 
 impl Scratch {
     /// Creates a private directory, which is removed when the value is dropped.
-    pub(super) fn create(parent: &Path) -> Result<Self, BackupError> {
+    pub(in crate::backup) fn create(parent: &Path) -> Result<Self, BackupError> {
         let failed = unusable_file(parent);
         sweep(parent);
         let directory = tempfile::Builder::new()
@@ -48,7 +48,7 @@ impl Scratch {
     }
 
     /// Returns the process group for programs that work in this directory. A kill of this process ends them too.
-    pub(super) fn process_group(&self) -> Option<i32> {
+    pub(in crate::backup) fn process_group(&self) -> Option<i32> {
         self.janitor.as_ref()?.process_group()
     }
 
@@ -60,7 +60,7 @@ impl Scratch {
 }
 
 /// Creates a file without a name, which cannot outlast the process.
-pub(super) fn unnamed_file(parent: &Path) -> Result<fs::File, BackupError> {
+pub(in crate::backup) fn unnamed_file(parent: &Path) -> Result<fs::File, BackupError> {
     sweep(parent);
     tempfile::tempfile_in(parent).map_err(unusable_file(parent))
 }

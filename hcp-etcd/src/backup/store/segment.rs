@@ -6,10 +6,10 @@ use jiff::Timestamp;
 use object_store::path::Path;
 use serde::{Deserialize, Serialize};
 
-use super::batch::{Backlog, Batch, anchor};
-use super::trail::{Lineage, Seam};
-use crate::backup::codec::Encoding;
-use crate::backup::pipe::Tally;
+use crate::backup::formats::batch::{Backlog, Batch, anchor};
+use crate::backup::formats::codec::Encoding;
+use crate::backup::formats::pipe::Tally;
+use crate::backup::formats::trail::{Lineage, Seam};
 use crate::backup::{BackupError, BackupStore};
 use crate::health::HashKv;
 use crate::snapshot::Sha256Digest;

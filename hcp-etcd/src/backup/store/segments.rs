@@ -10,12 +10,12 @@ use tracing::warn;
 
 use super::objects::entry_of;
 use super::{BackupStore, READERS};
-use crate::backup::continuous::batch::Batch;
-use crate::backup::continuous::chain::{Chain, ChainId, SegmentFile, chains_of};
-use crate::backup::continuous::coverage::Coverage;
-use crate::backup::continuous::last_proof::LastProof;
-use crate::backup::continuous::segment::{Header, LARGEST, Segment};
-use crate::backup::continuous::step::{self, ClockStep};
+use crate::backup::formats::batch::Batch;
+use crate::backup::formats::chain::{Chain, ChainId, SegmentFile, chains_of};
+use crate::backup::formats::last_proof::LastProof;
+use crate::backup::formats::step::{self, ClockStep};
+use crate::backup::history::coverage::Coverage;
+use crate::backup::store::segment::{Header, LARGEST, Segment};
 use crate::backup::{Backup, BackupError, Recorded, SegmentCheck, UnprovedSeam, Unusable};
 use crate::health::HashKv;
 

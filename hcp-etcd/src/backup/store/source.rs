@@ -1,6 +1,7 @@
 //! Chooses the member from which a backup is taken, and identifies its cluster.
 
-use super::BackupError;
+use crate::backup::BackupError;
+use crate::backup::formats::distrust::{NONE_HEALTHY, NOT_ASKED, NOT_COMPARED, NOT_REACHED};
 use crate::diagnosis::{ClusterState, Diagnosis, DiagnosisPolicy, History, Stores, diagnose};
 use crate::grpc::Client;
 use crate::health::Observation;
@@ -8,27 +9,14 @@ use crate::recovery::{ApiError, Depth};
 use crate::topology::{ClusterId, MemberName};
 
 /// The key of the object in which OpenShift keeps the id of its cluster, as JSON.
-pub(super) const CLUSTER_VERSION: &str =
+pub(in crate::backup) const CLUSTER_VERSION: &str =
     "/kubernetes.io/config.openshift.io/clusterversions/version";
 
-const NOT_REACHED: &str = "this program cannot reach its members";
-const NOT_COMPARED: &str = "its members could not be compared";
-pub(super) const NOT_ASKED: &str = "cannot be asked";
-pub(super) const NONE_HEALTHY: &str = "no member is healthy";
-
-/// Returns `true` if this reason of [`source`] can pass by itself. `BackupError::Untrusted` cannot
-/// get another field, so the beginning of the text decides.
-pub(super) fn can_pass(reason: &str) -> bool {
-    [NOT_REACHED, NOT_COMPARED, NONE_HEALTHY].iter().any(|start| reason.starts_with(start))
-}
-
-/// Returns `true` if this reason of [`source`] says that credentials or addresses keep us out.
-pub(super) fn is_shut_out(reason: &str) -> bool {
-    reason.lines().next().is_some_and(|line| line.contains(NOT_ASKED))
-}
-
 /// Returns a client of the present members.
-pub(super) async fn followed(mut client: Client, cluster: &str) -> Result<Client, BackupError> {
+pub(in crate::backup) async fn followed(
+    mut client: Client,
+    cluster: &str,
+) -> Result<Client, BackupError> {
     match Box::pin(client.follow()).await {
         Ok(()) => Ok(client),
         Err(error) => Err(BackupError::Untrusted {
@@ -39,7 +27,7 @@ pub(super) async fn followed(mut client: Client, cluster: &str) -> Result<Client
 }
 
 /// Observes a cluster. Tries again if its members could not be compared, for example during a compaction.
-pub(super) async fn compared(client: &Client) -> (Observation, Diagnosis) {
+pub(in crate::backup) async fn compared(client: &Client) -> (Observation, Diagnosis) {
     let look = async || {
         let observation = client.observe(Depth::Followers).await;
         let (history, policy) = (History::default(), DiagnosisPolicy::default());
@@ -55,7 +43,7 @@ pub(super) async fn compared(client: &Client) -> (Observation, Diagnosis) {
 }
 
 /// Returns the member to take a snapshot from, or the reason why none can be trusted.
-pub(super) fn source<'a>(
+pub(in crate::backup) fn source<'a>(
     observation: &Observation,
     diagnosis: &'a Diagnosis,
     except: Option<&MemberName>,
@@ -101,12 +89,12 @@ pub(super) fn source<'a>(
 }
 
 /// Returns the id that OpenShift gave the cluster, if there is one.
-pub(super) async fn openshift_id(client: &Client) -> Result<Option<String>, ApiError> {
+pub(in crate::backup) async fn openshift_id(client: &Client) -> Result<Option<String>, ApiError> {
     Ok(client.value(CLUSTER_VERSION).await?.and_then(|version| openshift_id_in(&version)))
 }
 
 /// Returns the id in the value of [`CLUSTER_VERSION`]. The tenant writes it, so only a short word counts.
-pub(super) fn openshift_id_in(version: &[u8]) -> Option<String> {
+pub(in crate::backup) fn openshift_id_in(version: &[u8]) -> Option<String> {
     let version: serde_json::Value = serde_json::from_slice(version).ok()?;
     let id = version.pointer("/spec/clusterID")?.as_str()?;
     let is_word = id.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-');

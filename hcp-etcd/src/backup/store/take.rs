@@ -3,11 +3,11 @@
 use jiff::Timestamp;
 use tracing::warn;
 
-use crate::backup::error::unusable_file;
-use crate::backup::growing::Growing;
-use crate::backup::manifest::{PLAIN_FORMAT, Source, check_name, new_file};
-use crate::backup::scratch::unnamed_file;
-use crate::backup::source::{compared, openshift_id, source};
+use crate::backup::formats::error::unusable_file;
+use crate::backup::formats::manifest::{PLAIN_FORMAT, Source, check_name, new_file};
+use crate::backup::store::growing::Growing;
+use crate::backup::store::scratch::unnamed_file;
+use crate::backup::store::source::{compared, openshift_id, source};
 use crate::backup::{Attachment, Backup, BackupError};
 use crate::clock::{Clock, SystemClock};
 use crate::grpc::Client;

@@ -6,11 +6,11 @@ use jiff::Timestamp;
 use object_store::path::Path;
 
 use super::BackupStore;
-use crate::backup::continuous::batch::Arrived;
-use crate::backup::continuous::chain::{Chain, SegmentFile};
-use crate::backup::continuous::coverage::{Coverage, Stretch};
-use crate::backup::continuous::timeline::{self, Arrivals, Cause, Doubt};
-use crate::backup::error::not_recorded;
+use crate::backup::formats::batch::Arrived;
+use crate::backup::formats::chain::{Chain, SegmentFile};
+use crate::backup::formats::error::not_recorded;
+use crate::backup::history::coverage::{Coverage, Stretch};
+use crate::backup::history::timeline::{self, Arrivals, Cause, Doubt};
 use crate::backup::{Backup, BackupError, Moment};
 
 /// The number of doubtful intervals that the search for a proved time passes in one direction.

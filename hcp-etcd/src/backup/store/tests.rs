@@ -11,8 +11,8 @@ use object_store::ObjectStoreExt as _;
 use object_store::memory::InMemory;
 
 use super::*;
-use crate::backup::continuous::batch::{Arrived, Batch};
-use crate::backup::continuous::chain::{ChainId, chains_of};
+use crate::backup::formats::batch::{Arrived, Batch};
+use crate::backup::formats::chain::{ChainId, chains_of};
 use crate::backup::{Changes, ImportOptions, Moment};
 use crate::health::HashKv;
 use crate::snapshot::rows::Change;

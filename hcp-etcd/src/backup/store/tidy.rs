@@ -7,8 +7,8 @@ use tracing::warn;
 use super::BackupStore;
 use super::segments::Sealed;
 use crate::backup::BackupError;
-use crate::backup::continuous::chain::{Chain, SegmentFile};
-use crate::backup::continuous::coverage::{Coverage, slot, to_merge};
+use crate::backup::formats::chain::{Chain, SegmentFile};
+use crate::backup::history::coverage::{Coverage, slot, to_merge};
 
 impl BackupStore {
     /// Deletes the segments that no moment since `oldest` needs, and merges small files.

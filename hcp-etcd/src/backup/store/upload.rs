@@ -9,10 +9,10 @@ use object_store::{ObjectStoreExt, WriteMultipart};
 use tokio::io::sink;
 use tokio::task::spawn_blocking;
 
-use crate::backup::codec::Encoding;
-use crate::backup::error::unusable_file;
-use crate::backup::manifest::{Attached, Encoded, StoredFile, directory};
-use crate::backup::pipe::{self, Tally};
+use crate::backup::formats::codec::Encoding;
+use crate::backup::formats::error::unusable_file;
+use crate::backup::formats::manifest::{Attached, Encoded, StoredFile, directory};
+use crate::backup::formats::pipe::{self, Tally};
 use crate::backup::{Attachment, Backup, BackupError};
 use crate::clock::{Clock, SystemClock};
 use crate::snapshot::Sha256Digest;
@@ -210,7 +210,7 @@ mod tests {
     use object_store::memory::InMemory;
 
     use super::*;
-    use crate::backup::retention::tests::backup;
+    use crate::backup::history::retention::tests::backup;
 
     #[tokio::test]
     async fn a_manifest_that_is_too_large_to_read_is_not_written() {

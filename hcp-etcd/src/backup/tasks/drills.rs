@@ -11,10 +11,10 @@ use tokio::sync::{Semaphore, watch};
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
-use super::manifest::directory;
 #[cfg(feature = "metrics")]
 use super::metrics::TimeMetric;
-use super::{Backup, BackupError, BackupStore, Folded, LocalFold, Schedule};
+use crate::backup::formats::manifest::directory;
+use crate::backup::{Backup, BackupError, BackupStore, Folded, LocalFold, Schedule};
 use crate::clock::{Clock as _, SystemClock};
 
 /// The longest pause after a failure, and while the store has no backup.

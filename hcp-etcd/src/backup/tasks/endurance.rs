@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::BackupError;
+use crate::backup::BackupError;
 
 /// The time that a rotation of passwords, certificates or permissions may take.
 pub(super) const ROTATION: Duration = Duration::from_secs(60);

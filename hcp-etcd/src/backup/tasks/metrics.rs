@@ -10,7 +10,7 @@ use prometheus_client::registry::{Registry, Unit};
 
 use crate::metric_types::{ClusterLabels, FloatGauge, signed};
 
-use super::Backup;
+use crate::backup::Backup;
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct BackupMetrics {

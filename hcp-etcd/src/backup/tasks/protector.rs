@@ -14,15 +14,15 @@ use tokio_util::sync::CancellationToken;
 
 use self::endpoint::Exporter;
 pub use self::problems::{Problem, ProblemReason, Protection};
-use super::{BackupError, BackupStore, Retention, Schedule};
+use crate::backup::{BackupError, BackupStore, Retention, Schedule};
 #[cfg(feature = "kube")]
 use crate::kube::HostedEtcd;
 use crate::{Client, ClientOptions, DiscoveryError};
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// Protects one etcd: a [`Monitor`](crate::Monitor), [`Backups`](super::Backups) with their retention,
-/// a [`Recorder`](super::Recorder) and [`Drills`](super::Drills). It repairs nothing.
+/// Protects one etcd: a [`Monitor`](crate::Monitor), [`Backups`](crate::backup::Backups) with their retention,
+/// a [`Recorder`](crate::backup::Recorder) and [`Drills`](crate::backup::Drills). It repairs nothing.
 ///
 /// ```no_run
 /// use hcp_etcd::backup::{BackupStore, Protector};

@@ -2,9 +2,7 @@
 
 mod host;
 mod joining;
-mod refusal;
 
-use std::fmt;
 use std::path::PathBuf;
 
 use jiff::Timestamp;
@@ -12,10 +10,10 @@ use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;
 
 pub use self::host::{HostOptions, HostRestore, HostRestored};
-pub(super) use self::joining::SharedRun;
-pub use self::refusal::RestoreRefusal;
-use super::error::unusable_file;
-use super::{Backup, BackupError, BackupStore, Chosen, DataChoice, FoldRecipe, Scratch};
+pub(in crate::backup) use self::joining::SharedRun;
+use crate::backup::formats::error::unusable_file;
+use crate::backup::formats::refusal::{RestoreRefusal, Survivor};
+use crate::backup::{Backup, BackupError, BackupStore, Chosen, DataChoice, FoldRecipe, Scratch};
 use crate::snapshot::restore::token_of;
 use crate::snapshot::{RestoreError, Sha256Digest, VerifiedSnapshot, verify};
 use crate::topology::{EtcdUrl, MemberName};
@@ -32,16 +30,6 @@ pub struct RestoreRequest {
     pub anew: bool,
     /// Goes on although a member has newer data. They stay on its disk.
     pub ignore_survivor: bool,
-}
-
-/// A member whose data are newer than those of the restore.
-#[non_exhaustive]
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Survivor {
-    /// The member.
-    pub member: MemberName,
-    /// The revision of its data.
-    pub revision: u64,
 }
 
 /// The decisions of a restore, which each later process must repeat. Both journals store this.
@@ -166,11 +154,5 @@ impl Source {
             Some(run) => Err(RestoreRefusal::DataChanged { began: run.began }.into()),
             None => Ok(Self { backup, snapshot, recipe, scratch }),
         }
-    }
-}
-
-impl fmt::Display for Survivor {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} has newer data, up to revision {}", self.member, self.revision)
     }
 }

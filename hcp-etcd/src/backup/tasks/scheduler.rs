@@ -20,13 +20,13 @@ use crate::grpc::Client;
 use crate::recovery::Depth;
 
 use super::endurance::{Endurance, ROTATION};
-use super::manifest::stem;
 #[cfg(feature = "metrics")]
 use super::metrics::OfCluster;
-use super::source::{followed, openshift_id};
-use super::store::Claimant;
 use super::versions::Versions;
-use super::{Attachment, Backup, BackupError, BackupStore, Retention, Schedule};
+use crate::backup::formats::manifest::stem;
+use crate::backup::store::Claimant;
+use crate::backup::store::source::{followed, openshift_id};
+use crate::backup::{Attachment, Backup, BackupError, BackupStore, Retention, Schedule};
 
 /// The pause while another replica has the claim.
 const CLAIM_POLL: Duration = Duration::from_secs(20);

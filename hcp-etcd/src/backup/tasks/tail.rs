@@ -4,8 +4,9 @@ use std::collections::HashMap;
 
 use futures_util::future::try_join;
 
-use super::source::{NONE_HEALTHY, compared, openshift_id, source};
-use super::{Backup, BackupError};
+use crate::backup::formats::distrust::NONE_HEALTHY;
+use crate::backup::store::source::{compared, openshift_id, source};
+use crate::backup::{Backup, BackupError};
 use crate::clock::{Clock as _, SystemClock};
 use crate::diagnosis::{DiagnosisPolicy, History, diagnose};
 use crate::grpc::Client;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 use tokio::time::sleep;
 
-use super::{Backup, Schedule};
+use crate::backup::{Backup, Schedule};
 use crate::clock::{Clock, SystemClock};
 
 /// The pause between two comparisons. They ask neither etcd nor the store.

@@ -6,7 +6,7 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::{Api, DeleteParams, ObjectMeta, PostParams};
 use serde::{Deserialize, Serialize};
 
-use crate::backup::restore::Run;
+use crate::backup::tasks::restore::Run;
 use crate::kube::discovery::answer;
 use crate::kube::{HostedEtcd, KubeError};
 

@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::{self, Read};
 
 use super::{Failure, Input, Output, Peeked, copy, head, peek, unpack_plain, unreadable};
-use crate::backup::imported::{Archive, ImportProblem};
+use crate::backup::formats::imported::{Archive, ImportProblem};
 
 /// The mark in the first meta page of bbolt, and its position.
 const MAGIC: [u8; 4] = 0xED0C_DAED_u32.to_le_bytes();

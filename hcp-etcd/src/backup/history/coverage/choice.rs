@@ -5,9 +5,9 @@ use std::cmp::Ordering;
 use jiff::Timestamp;
 
 use super::{Coverage, Stretch};
-use crate::backup::continuous::chain::{Chain, ChainId};
-use crate::backup::continuous::timeline::{Cause, Doubt};
-use crate::backup::error::not_recorded;
+use crate::backup::formats::chain::{Chain, ChainId};
+use crate::backup::formats::error::not_recorded;
+use crate::backup::history::timeline::{Cause, Doubt};
 use crate::backup::{Backup, BackupError, Loss, Moment, Span, Unusable};
 
 impl Coverage {

@@ -1,6 +1,6 @@
 use super::*;
 use crate::backup::Moment;
-use crate::backup::retention::tests::backup;
+use crate::backup::history::retention::tests::backup;
 
 const START: i64 = 1_800_000_000;
 

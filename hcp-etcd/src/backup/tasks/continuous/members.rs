@@ -6,11 +6,10 @@ use async_trait::async_trait;
 use jiff::Timestamp;
 use tracing::warn;
 
-use super::chain::owner;
 use super::etcd::{Etcd, Live, Watch};
-use crate::backup::source::{
-    CLUSTER_VERSION, NONE_HEALTHY, NOT_ASKED, compared, followed, openshift_id_in, source,
-};
+use crate::backup::formats::chain::owner;
+use crate::backup::formats::distrust::{NONE_HEALTHY, NOT_ASKED};
+use crate::backup::store::source::{CLUSTER_VERSION, compared, followed, openshift_id_in, source};
 use crate::backup::{Backup, BackupError, BackupStore};
 use crate::diagnosis::{ClusterState, Diagnosis, Stores};
 use crate::grpc::Client;

@@ -16,8 +16,8 @@ use tokio_util::sync::CancellationToken;
 
 use self::world::{Shared, State, World};
 use super::Recorder;
-use super::clock_watch::Times;
 use super::etcd::Etcd as _;
+use crate::backup::formats::clock_watch::Times;
 use crate::backup::{BackupError, BackupStore, Moment};
 
 const PROD: &str = "clusters/prod";

@@ -16,19 +16,19 @@ use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
-use super::batch::Batch;
-use super::chain::ChainId;
-use super::clock_watch::ClockWatch;
 use super::end::{End, Gap};
 use super::etcd::{Etcd, Live};
-use super::last_proof::LastProof;
 use super::members::Members;
 use super::resume::{Cursor, Start};
 use super::session::Session;
-use crate::backup::endurance::Endurance;
-use crate::backup::error::not_recorded;
+use crate::backup::formats::batch::Batch;
+use crate::backup::formats::chain::ChainId;
+use crate::backup::formats::clock_watch::ClockWatch;
+use crate::backup::formats::error::not_recorded;
+use crate::backup::formats::last_proof::LastProof;
+use crate::backup::tasks::endurance::Endurance;
 #[cfg(feature = "metrics")]
-use crate::backup::metrics::TimeMetric;
+use crate::backup::tasks::metrics::TimeMetric;
 use crate::backup::{BackupError, BackupStore};
 use crate::grpc::Client;
 use crate::health::HashKv;
@@ -234,7 +234,8 @@ impl Recorder {
     }
 
     async fn store_last_proof(&self) {
-        let Some(proof) = self.memory().cursor.as_ref().map(LastProof::of) else { return };
+        let Some(cursor) = self.memory().cursor.clone() else { return };
+        let proof = LastProof::new(&cursor.chain, cursor.revision(), cursor.proved);
         if let Err(error) = self.store.put_record(&LastProof::path(&self.cluster), &proof).await {
             warn!(hosted_cluster = self.label, %error, "the recording ends at the last stored segment; later changes are not recorded");
         }

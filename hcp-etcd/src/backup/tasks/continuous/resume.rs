@@ -7,13 +7,13 @@
 use jiff::Timestamp;
 use tokio::time::timeout;
 
-use super::chain::ChainId;
-use super::coverage::{EMPTY, Stretch};
 use super::end::{End, Gap, SILENCE};
 use super::etcd::{Etcd, Live, Watch};
-use super::segment::Header;
-use super::trail::{Mark, Seam, Trail};
 use crate::backup::Backup;
+use crate::backup::formats::chain::ChainId;
+use crate::backup::formats::trail::{Mark, Seam, Trail};
+use crate::backup::history::coverage::{EMPTY, Stretch};
+use crate::backup::store::segment::Header;
 use crate::grpc::feed::{Hashed, Revision};
 use crate::health::HashKv;
 

@@ -8,13 +8,13 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_util::sync::CancellationToken;
 
 use super::Recorder;
-use super::batch::{Arrived, Backlog, Batch};
 use super::end::{End, Gap, SILENCE};
 use super::etcd::Watch;
 use super::resume::{Cursor, Resumed};
-use super::timeline::TICK;
-use super::trail::{Lineage, Seam, Trail};
 use crate::backup::BackupError;
+use crate::backup::formats::batch::{Arrived, Backlog, Batch};
+use crate::backup::formats::trail::{Lineage, Seam, Trail};
+use crate::backup::history::timeline::TICK;
 use crate::grpc::feed::Revision;
 use crate::health::HashKv;
 use crate::time::after;

@@ -11,8 +11,8 @@ use tracing::warn;
 
 use super::problems::Seen;
 use super::{ProtectError, Protector};
-use crate::backup::continuous::PERIODS;
-use crate::backup::source::followed;
+use crate::backup::store::source::followed;
+use crate::backup::tasks::continuous::PERIODS;
 use crate::backup::{Backup, Backups, Drills, Recorder};
 use crate::clock::{Clock as _, SystemClock};
 use crate::snapshot::is_restored;

@@ -10,7 +10,7 @@ use tokio::task::spawn_blocking;
 
 use super::joining::{Facts, SharedRun, is_under_way};
 use super::{RestoreRefusal, RestoreRequest, Run, Source, Survivor};
-use crate::backup::error::unusable_file;
+use crate::backup::formats::error::unusable_file;
 use crate::backup::{Backup, BackupError, BackupStore, ImportOptions};
 use crate::clock::{Clock as _, SystemClock};
 use crate::snapshot::restore::{answers, check_etcdutl, ids, restored_by};

@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     /// The frozen record of format 1.
-    const RECORD: &str = include_str!("../../../tests/data/released/000001.restore");
+    const RECORD: &str = include_str!("../../../../tests/data/released/000001.restore");
 
     #[test]
     fn a_host_joins_only_a_restore_that_waits_for_it() {

@@ -11,10 +11,10 @@ use jiff::{SignedDuration, Timestamp};
 use tokio::sync::watch::{Receiver, Sender};
 use tokio::time::{Instant, sleep};
 
-use crate::backup::continuous::chain::owner;
-use crate::backup::continuous::etcd::{Etcd, Live, Watch};
-use crate::backup::manifest::{Source, new_file};
-use crate::backup::retention::tests::backup;
+use crate::backup::formats::chain::owner;
+use crate::backup::formats::manifest::{Source, new_file};
+use crate::backup::history::retention::tests::backup;
+use crate::backup::tasks::continuous::etcd::{Etcd, Live, Watch};
 use crate::backup::{Backup, BackupError, BackupStore};
 use crate::grpc::feed::{Hashed, Revision};
 use crate::health::{HashKv, Position};

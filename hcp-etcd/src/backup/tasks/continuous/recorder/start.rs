@@ -7,14 +7,14 @@ use tokio::time::{Instant, sleep, sleep_until};
 use tracing::{info, warn};
 
 use super::{PERIODS, Recorder};
-use crate::backup::continuous::chain::ChainId;
-use crate::backup::continuous::clock_watch::SKEW;
-use crate::backup::continuous::coverage::{Coverage, Stretch};
-use crate::backup::continuous::end::Gap;
-use crate::backup::continuous::etcd::Live;
-use crate::backup::continuous::resume::Start;
-use crate::backup::continuous::step::ClockStep;
-use crate::backup::continuous::timeline::TICK;
+use crate::backup::formats::chain::ChainId;
+use crate::backup::formats::clock_watch::SKEW;
+use crate::backup::formats::step::ClockStep;
+use crate::backup::history::coverage::{Coverage, Stretch};
+use crate::backup::history::timeline::TICK;
+use crate::backup::tasks::continuous::end::Gap;
+use crate::backup::tasks::continuous::etcd::Live;
+use crate::backup::tasks::continuous::resume::Start;
 use crate::backup::{Backup, BackupError};
 use crate::time::after;
 

@@ -7,10 +7,10 @@ use tokio::time::{sleep, sleep_until};
 use tracing::warn;
 
 use super::{PERIODS, Recorder};
-use crate::backup::continuous::chain::ChainId;
-use crate::backup::continuous::coverage::Coverage;
-use crate::backup::continuous::end::{End, Gap};
-use crate::backup::continuous::resume::Cursor;
+use crate::backup::formats::chain::ChainId;
+use crate::backup::history::coverage::Coverage;
+use crate::backup::tasks::continuous::end::{End, Gap};
+use crate::backup::tasks::continuous::resume::Cursor;
 use crate::backup::{Backup, BackupError};
 use crate::health::HashKv;
 use crate::time::before;

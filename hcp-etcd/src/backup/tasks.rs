@@ -1,0 +1,14 @@
+//! The parts that run: schedules, recorders, drills and restores.
+
+pub(super) mod continuous;
+pub(super) mod drills;
+pub(super) mod endurance;
+#[cfg(feature = "metrics")]
+pub(crate) mod metrics;
+#[cfg(feature = "metrics")]
+pub(super) mod protector;
+pub(crate) mod restore;
+pub(super) mod schedule;
+pub(super) mod scheduler;
+pub(super) mod tail;
+pub(super) mod versions;
