@@ -1,5 +1,6 @@
 //! The stored formats, their encodings and keys, and the errors.
 
+pub(super) mod ancestry;
 pub(super) mod attachment;
 pub(super) mod batch;
 pub(super) mod chain;
@@ -21,6 +22,8 @@ pub(super) mod manifest;
 pub(super) mod moment;
 pub(super) mod pipe;
 pub(super) mod refusal;
+pub(super) mod run;
+pub(super) mod sample;
 pub(super) mod signatures;
 #[cfg(feature = "signatures")]
 pub(super) mod signing_keys;
@@ -28,3 +31,4 @@ pub(super) mod step;
 pub(super) mod summary;
 pub(super) mod trail;
 pub(super) mod unpack;
+pub(super) mod warning;

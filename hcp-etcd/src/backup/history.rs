@@ -1,5 +1,25 @@
 //! Decides which data continue other data, which to restore, and which to keep. Pure.
+//!
+//! A loss and a restore each begin a *branch*, which other databases call a timeline.
+//!
+//! | question | module |
+//! | --- | --- |
+//! | Does this database continue that state: yes, no, or unknown? | `survey` |
+//! | On which branch is a new backup, and a stored backup? | `placement`, `links` |
+//! | What do `latest` and `last-good` mean? | `head` |
+//! | Has this member or import newer data? | `survivor` |
+//! | What may be deleted? | `retention`, `expiry` |
 
+pub(super) mod census;
 pub(super) mod coverage;
+mod expiry;
+pub(super) mod head;
+mod keyspace;
+mod links;
+pub(super) mod overview;
+pub(super) mod placement;
 pub(super) mod retention;
+pub(super) mod survey;
+pub(super) mod survivor;
 pub(super) mod timeline;
+mod warnings;

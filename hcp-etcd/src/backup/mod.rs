@@ -75,6 +75,7 @@ mod store;
 pub(crate) mod tasks;
 
 pub use clouds::s3::S3Config;
+pub use formats::ancestry::MassDeletion;
 pub use formats::attachment::Attachment;
 pub use formats::changes::{ChangeKind, Changes, RecordedChange};
 pub use formats::error::BackupError;
@@ -87,9 +88,12 @@ pub use formats::loss::Loss;
 pub use formats::manifest::Backup;
 pub use formats::moment::{Folded, Moment, Recorded, SegmentCheck, Span, UnprovedSeam, Unusable};
 pub use formats::refusal::{RestoreRefusal, Survivor};
+pub use formats::run::FoldRecipe;
 #[cfg(feature = "signatures")]
 pub use formats::signing_keys::{SigningKey, TrustedKeys};
 pub use formats::summary::BackupSummary;
+pub use formats::warning::DataWarning;
+pub use history::overview::Branches;
 pub use history::retention::Retention;
 #[cfg(feature = "azure")]
 pub use store::azure::AzureConfig;
@@ -98,7 +102,7 @@ pub use store::drill::Drill;
 #[cfg(feature = "gcs")]
 pub use store::gcs::GcsConfig;
 pub use store::scratch::Scratch;
-pub use store::{BackupStore, Chosen, DataChoice, FoldRecipe, LocalFold};
+pub use store::{BackupStore, Chosen, DataChoice, LocalFold};
 pub use tasks::continuous::{Recorder, Recording};
 pub use tasks::drills::{DrillState, Drills};
 #[cfg(feature = "metrics")]

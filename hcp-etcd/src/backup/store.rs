@@ -23,6 +23,7 @@ mod list;
 mod local_fold;
 mod losses;
 mod objects;
+mod past;
 mod policy;
 mod prune;
 mod records;
@@ -57,8 +58,8 @@ use self::cache::{Budgets, Cache};
 pub use self::choice::{Chosen, DataChoice};
 pub(super) use self::claim::Claimant;
 use self::directory::make_private;
+pub use self::local_fold::LocalFold;
 use self::local_fold::Unstored;
-pub use self::local_fold::{FoldRecipe, LocalFold};
 use super::clouds::environment::Environment;
 use super::formats::codec::Codec;
 #[cfg(feature = "age")]

@@ -5,8 +5,10 @@
 
 mod helper;
 mod journal;
+mod resumption;
 mod steps;
 mod suitability;
+mod survivors;
 
 use std::fmt;
 
@@ -17,19 +19,21 @@ use serde::Serialize;
 
 use self::journal::Journal;
 pub use self::journal::RestorePhase;
+use self::survivors::{check_members, download, revisions, survivor_among};
 use super::discovery::answer;
 use super::layout::Layout;
 use super::shell::ShellError;
 use super::{HostedEtcd, KubeError};
-use crate::backup::tasks::restore::{Run, Source};
+use crate::backup::tasks::restore::{Findings, RestoredData, Review, Run, Source};
 use crate::backup::{
-    Backup, BackupError, BackupStore, ImportOptions, RestoreRefusal, RestoreRequest, Survivor,
+    Backup, BackupError, BackupStore, DataWarning, ImportOptions, RestoreRefusal, RestoreRequest,
+    Survivor,
 };
 use crate::clock::{Clock as _, SystemClock};
 use crate::diagnosis::Diagnosis;
-use crate::recovery::{ClusterApi as _, Depth, RecoveryError};
+use crate::recovery::RecoveryError;
 use crate::snapshot::raised_revision;
-use crate::topology::{ClusterId, MemberName};
+use crate::topology::MemberName;
 
 /// The plan for a `StatefulSet` like those of Kamaji and vcluster. `Display` shows it.
 ///
@@ -58,7 +62,10 @@ pub struct SetRestore {
     helper_image: String,
     #[serde(flatten)]
     journal: Journal,
-    survivor: Option<Survivor>,
+    #[serde(skip)]
+    store: BackupStore,
+    #[serde(flatten)]
+    findings: Findings,
     /// The members whose revision is unknown.
     silent: Vec<MemberName>,
     is_resumed: bool,
@@ -72,6 +79,8 @@ pub struct SetRestored {
     pub revision: u64,
     /// The final check. The cluster has the alarms of the backup.
     pub diagnosis: Diagnosis,
+    /// `true` if an earlier process had given the members their data, so that this run has loaded none.
+    pub is_repeated: bool,
 }
 
 /// An error of the restore of a `StatefulSet`.
@@ -126,29 +135,40 @@ impl SetRestore {
     ) -> Result<Self, SetRestoreError> {
         let set = Box::pin(suitability::check(etcd)).await?;
         let stored = Journal::read(etcd).await?;
-        let resumed = stored.clone().filter(|_| !request.anew);
+        let answers = revisions(etcd).await?;
+        let mut resumed = stored.clone().filter(|_| !request.anew);
+        if let Some(journal) = &resumed
+            && !Box::pin(resumption::binds(journal, etcd, store, request, &answers)).await?
+        {
+            resumed = None;
+        }
         if let Some(other) =
             resumed.as_ref().filter(|journal| journal.run.asked != request.data.to_string())
         {
             return Err(other.run.other_request().into());
         }
-        let source =
-            Box::pin(Source::open(store, request, resumed.as_ref().map(|it| &it.run))).await?;
-        let answers = revisions(etcd).await?;
+        let earlier = resumed.as_ref().map(|journal| &journal.run);
+        let held = if request.anew {
+            Box::pin(resumption::held(store, request, &answers)).await
+        } else {
+            RestoredData::Absent
+        };
+        let source = Box::pin(Source::open(store, request, earlier, held)).await?;
         let names = etcd.topology().members().iter().map(|member| &member.name);
         let mut silent: Vec<_> = names
             .filter(|name| answers.iter().all(|(it, _)| it.member != **name))
             .cloned()
             .collect();
-        let newest =
-            answers.into_iter().map(|(member, _)| member).max_by_key(|member| member.revision);
         let latest =
-            newest.as_ref().map_or(0, |member| member.revision).max(source.backup.revision);
+            answers.first().map_or(0, |(member, _)| member.revision).max(source.backup.revision);
         let is_resumed = resumed.is_some();
-        let survivor =
-            newest.filter(|member| !is_resumed && member.revision > source.backup.revision.max(1));
         silent.retain(|_| !is_resumed);
-        request.check_survivor(survivor.as_ref(), &source.backup)?;
+        let mut review = Box::pin(Review::new(store, request, &source, held)).await?;
+        if !is_resumed {
+            review.check_imports().await?;
+            check_members(&mut review, etcd, store, request, &answers).await?;
+        }
+        let findings = review.findings;
 
         let journal = resumed.unwrap_or_else(|| {
             let members =
@@ -157,12 +177,29 @@ impl SetRestore {
             Journal::new(raised_revision(latest, run.began), run, stored.as_ref())
         });
         let (etcd, helper_image) = (etcd.clone(), helper_image.to_owned());
-        let plan = Self { etcd, set, source, helper_image, journal, survivor, silent, is_resumed };
+        let plan = Self {
+            etcd,
+            set,
+            source,
+            helper_image,
+            journal,
+            store: store.clone(),
+            findings,
+            silent,
+            is_resumed,
+        };
         Box::pin(plan.try_helper()).await?;
         Ok(plan)
     }
 
-    /// Makes a backup of the member with the highest revision among those that answer. It needs no quorum.
+    /// Returns what the data of this plan leave out, or cannot prove.
+    #[must_use]
+    pub fn warnings(&self) -> &[DataWarning] {
+        &self.findings.warnings
+    }
+
+    /// Makes a backup of the survivor, or else of the answering member with the highest revision. It needs no
+    /// quorum. Without recipients, an encrypted store encrypts the backup to its identities.
     ///
     /// # Errors
     /// [`SetRestoreError`] if no member answers, or the store fails.
@@ -171,22 +208,24 @@ impl SetRestore {
         store: &BackupStore,
         cluster: &str,
     ) -> Result<Backup, SetRestoreError> {
-        let newest = revisions(etcd).await?.into_iter().max_by_key(|(member, _)| member.revision);
+        let answers = revisions(etcd).await?;
+        let named = Box::pin(survivor_among(etcd, store, cluster, &answers)).await;
+        let newest = answers
+            .into_iter()
+            .find(|(it, _)| named.as_ref().is_none_or(|name| it.member == *name));
         let (Survivor { member, .. }, id) = newest.ok_or_else(|| {
             SetRestoreError::Stalled(
                 "no member answers; copy member/snap/db from a volume, and import that file"
                     .to_owned(),
             )
         })?;
-        let (scratch, client) = (store.scratch()?, etcd.client().map_err(KubeError::from)?);
-        let file = scratch.path().join("survivor.db");
-        Box::pin(client.snapshot(&member, id, &file)).await.map_err(BackupError::from)?;
+        let (_scratch, file) = download(etcd, store, &member, id).await?;
         let options = ImportOptions {
             member: Some(member),
             cluster_id: Some(id),
             ..ImportOptions::default()
         };
-        Ok(store.import(cluster, &file, &options).await?)
+        Ok(store.import_survivor(cluster, &file, &options).await?)
     }
 
     /// Asks the admission of the cluster, before anything is stopped.
@@ -209,16 +248,6 @@ fn pods(etcd: &HostedEtcd) -> Api<Pod> {
     Api::namespaced(etcd.kube.clone(), etcd.namespace())
 }
 
-/// Returns the revision and the cluster of each member that answers.
-async fn revisions(etcd: &HostedEtcd) -> Result<Vec<(Survivor, ClusterId)>, KubeError> {
-    let seen = Box::pin(etcd.client()?.observe(Depth::Status)).await;
-    let answers = seen.members.into_iter().filter_map(|member| {
-        let status = member.status.ok()?;
-        Some((Survivor { member: member.name, revision: status.revision }, status.cluster_id))
-    });
-    Ok(answers.collect())
-}
-
 impl From<RestoreRefusal> for SetRestoreError {
     fn from(refusal: RestoreRefusal) -> Self {
         Self::Backup(refusal.into())
@@ -230,7 +259,10 @@ impl fmt::Display for SetRestore {
         let verb = if self.is_resumed { "Resume the restore of" } else { "Restore" };
         writeln!(f, "{verb} the StatefulSet {}.", self.etcd.topology().name())?;
         writeln!(f, "data: {}", self.source.backup)?;
-        self.survivor.iter().try_for_each(|survivor| writeln!(f, "warning: {survivor}"))?;
+        if self.journal.phase == RestorePhase::Start {
+            return f.write_str("warning: the members have got these data already, so this run LOADS NO DATA; it only starts and checks the members");
+        }
+        self.findings.fmt(f)?;
         for member in &self.silent {
             writeln!(f, "warning: {member} does not answer, so it is not checked for newer data")?;
         }
@@ -252,6 +284,9 @@ impl fmt::Display for SetRestored {
             "restored at revision {}; the old data are in member.old-N of each data directory",
             self.revision
         )?;
+        if self.is_repeated {
+            writeln!(f, "this run has loaded no data; to restore again, repeat the command")?;
+        }
         self.diagnosis.fmt(f)
     }
 }

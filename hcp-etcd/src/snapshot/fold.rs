@@ -8,7 +8,7 @@ use std::path::Path;
 use super::SnapshotError;
 use super::builder::Builder;
 use super::error::Fault;
-use super::rows::{self, Change, KEYS, Live, each_row, revision_of};
+use super::rows::{self, Change, KEYS, Live, Row, each_row, revision_of};
 use crate::health::HashKv;
 
 const BUFFER: usize = 256 << 10;
@@ -80,6 +80,25 @@ impl Fold {
     /// Adds a hash that the source has reported for a revision of this fold.
     pub(crate) fn add_witness(&mut self, witness: HashKv) {
         self.witnesses.push(witness);
+    }
+
+    /// Does the same as [`rows::scan`] for the base and the added revisions.
+    pub(crate) fn scan<T>(
+        &mut self,
+        name: &Path,
+        begin: impl FnOnce(u64) -> T,
+        add: fn(&mut T, Row<'_>),
+    ) -> Result<T, SnapshotError> {
+        let read = || {
+            self.tail.flush()?;
+            let mut state = begin(self.compaction()?);
+            self.each_revision(u64::MAX, |name, content| {
+                add(&mut state, Row::new(name, content));
+                Ok(())
+            })?;
+            Ok(state)
+        };
+        read().map_err(|fault: Fault| fault.in_file(name))
     }
 
     /// Writes the database into an empty file, and compares its hash with the newest witness. The file is

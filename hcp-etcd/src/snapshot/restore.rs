@@ -1,41 +1,38 @@
 //! [`restore`]: makes a new cluster from a snapshot, by writing the data directories of all its members.
 
+mod checks;
+mod separate_log;
+
 use std::fmt;
 use std::fs::{self, DirBuilder, File, Metadata, Permissions, TryLockError};
 use std::io::{self, Read};
-use std::net::{TcpStream, ToSocketAddrs};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt, chown};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use jiff::Timestamp;
 
+#[cfg(feature = "backup")]
+pub(crate) use self::checks::{answers, check};
 use super::restore_error::RestoreError;
 use super::restore_member::RestoreMember;
 use crate::clock::{Clock, SystemClock};
 use crate::counted::counted;
-use crate::quorum::quorum_size;
-use crate::topology::{EtcdUrl, MemberName, TopologyError, check_urls, refuse_duplicate_names};
+use crate::topology::MemberName;
 
 use super::compare::{compaction, latest_revision};
 use super::error::Fault;
-use super::etcdutl::Etcdutl;
-use super::member::SnapshotMember;
-use super::wal::writer_of;
-use super::{SnapshotContents, VerifiedSnapshot, inspect, verify};
+use super::{SnapshotContents, VerifiedSnapshot, verify};
 
 /// The number by which a restore raises the revision if the time does not help. No client of the old cluster may have
 /// seen a higher one. etcd's documentation advises a week of 1,500 writes per second.
-const BUMP: u64 = 1_000_000_000;
+pub(crate) const BUMP: u64 = 1_000_000_000;
 /// More writes in a millisecond than any etcd has on average.
 const WRITES: u64 = 2;
-/// The time limit for a connection to a member.
-const PATIENCE: Duration = Duration::from_secs(1);
 /// The directory in a data directory in which etcd keeps its files.
 const MEMBER: &str = "member";
 /// The beginning of the name of a directory that will become `member`. The next restore removes those that a killed
 /// process has left.
-const PREPARED: &str = "restoring-";
+pub(crate) const PREPARED: &str = "restoring-";
 /// The beginning of the name of a directory that was `member` before.
 const OLD: &str = "member.old-";
 /// The file in `member` that names the restore which has made it. etcd ignores the file.
@@ -55,6 +52,10 @@ pub struct RestoreOptions {
     pub began: Option<Timestamp>,
     /// The user id and the group id with which etcd runs. `None` takes those of the old data, or of the data directory.
     pub owner: Option<(u32, u32)>,
+    /// The directory of the write-ahead log of the member [`only`](Self::only), if etcd has `--wal-dir`.
+    pub(crate) wal_dir: Option<PathBuf>,
+    /// Allows a minority of the old members.
+    pub(crate) others_are_gone: bool,
     /// The process group for `etcdutl`, if it is not our own.
     pub(crate) process_group: Option<i32>,
 }
@@ -141,15 +142,6 @@ pub(crate) fn token_of(run: &dyn fmt::Display, snapshot: &super::Sha256Digest) -
     format!("{run}-{snapshot}")
 }
 
-/// Fails unless this `etcdutl` can restore the snapshot.
-#[cfg(feature = "backup")]
-pub(crate) fn check_etcdutl(
-    program: &Path,
-    snapshot: &VerifiedSnapshot,
-) -> Result<(), RestoreError> {
-    Etcdutl::find(program, None)?.check_reads(snapshot)
-}
-
 /// Returns the token of the restore that has made the present data of a member.
 pub(crate) fn restored_by(data_dir: &Path) -> Option<String> {
     fs::read_to_string(data_dir.join(MEMBER).join(MARK)).ok()
@@ -165,37 +157,16 @@ pub fn restore_with(
     members: &[RestoreMember],
     options: &RestoreOptions,
 ) -> Result<Restored, RestoreError> {
-    if members.is_empty() {
-        return Err(TopologyError::Empty.into());
-    }
-    refuse_duplicate_names(members.iter().map(|member| &member.name))?;
-    check_urls("peer_url", members.iter().map(|member| (&member.name, &member.peer_url)))?;
-    let here =
-        |member: &&RestoreMember| options.only.as_ref().is_none_or(|only| member.name == *only);
-    let here: Vec<_> = members.iter().filter(here).collect();
-    if let Some(only) = &options.only
-        && (here.is_empty() || options.began.is_none())
-    {
-        return Err(RestoreError::Alone { only: only.clone() });
-    }
+    let here = checks::members_here(members, options)?;
     let snapshot = verify(snapshot)?;
-    // The members may have changed since the snapshot, so those in the old data count too.
-    let old = here.iter().filter_map(|it| inspect(&it.data_dir.join(MEMBER).join("snap/db")).ok());
-    for listed in std::iter::once(snapshot.members.clone()).chain(old.map(|old| old.members)) {
-        let others = left_out(&listed, members);
-        if !others.is_empty() {
-            return Err(RestoreError::Minority { others });
-        }
-    }
-    let etcdutl = Etcdutl::find(&options.etcdutl, options.process_group)?;
-    etcdutl.check_reads(&snapshot)?;
+    let etcdutl = checks::check_cluster(&snapshot, members, &here, options)?;
     let random = random_name()?;
     let run = options.began.map_or_else(|| random.clone(), |began| began.to_string());
     let token = token_of(&run, &snapshot.sha256);
 
-    let places = here.iter().map(|member| Place::open(member, &random));
+    let places = here.iter().map(|member| Place::open(member, &random, members, options));
     let places = places.collect::<Result<Vec<_>, _>>()?;
-    places.iter().try_for_each(|place| place.check_writer(members))?;
+
     let mut latest = snapshot.revision;
     // A process for one member cannot see the data of the others, but must choose the same revision as their processes.
     if options.only.is_none() {
@@ -230,40 +201,24 @@ pub fn restore_with(
     // cancel the restore, or a supervisor may have started etcd.
     let path = &goal.snapshot.path;
     fs::metadata(path).map_err(failed("find", path))?;
-    places.iter().try_for_each(|place| place.check_stopped(MEMBER))?;
+    places.iter().try_for_each(|place| place.member.check_stopped(MEMBER))?;
+    let mut old_data = Vec::new();
+    // The mark of the restore arrives last, so a repeat after a kill replaces the log again.
+    if let (Some(wal_dir), [place]) = (&options.wal_dir, &places[..]) {
+        old_data.extend(
+            separate_log::replace(wal_dir, &place.prepared.join(MEMBER).join("wal"))
+                .map_err(failed("replace the log in", wal_dir))?,
+        );
+    }
     // Replace one member after the other. If several members had no data after a crash, they would start as a new,
     // empty cluster.
     places.iter().try_for_each(Place::replace)?;
 
-    let mut old_data = Vec::new();
     for place in &places {
         old_data.extend(place.entries(OLD)?);
     }
     let members = here.iter().map(|member| member.name.clone()).collect();
     Ok(Restored { members, revision: goal.revision, snapshot: goal.snapshot, old_data })
-}
-
-/// Returns the voters of the old cluster that are not restored, if only a minority is restored in its old place. A member
-/// with another name or URL is a copy.
-fn left_out(old: &[SnapshotMember], members: &[RestoreMember]) -> Vec<String> {
-    let is_restored = |old: &SnapshotMember| {
-        let mut same = members.iter().filter(|member| old.name == member.name.as_str());
-        same.any(|member| old.peer_urls.iter().any(|url| member.peer_url.is_same_as(url)))
-    };
-    // Before 3.5.24, etcd may not store a promotion. So each learner that has ever started may be a voter.
-    let voters: Vec<_> = old.iter().filter(|old| !old.is_learner || !old.name.is_empty()).collect();
-    let mut others: Vec<_> = voters.iter().filter(|old| !is_restored(old)).collect();
-    others.sort_by_key(|other| &other.name);
-    if others.len() == voters.len() || members.len() >= quorum_size(voters.len()) {
-        return Vec::new();
-    }
-    others.into_iter().map(|other| other.name.clone()).collect()
-}
-
-/// Returns `true` if a process accepts connections at the URL.
-pub(crate) fn answers(url: &EtcdUrl) -> bool {
-    let addresses = (url.host(), url.port()).to_socket_addrs();
-    addresses.into_iter().flatten().any(|to| TcpStream::connect_timeout(&to, PATIENCE).is_ok())
 }
 
 /// The expected state of the new data.
@@ -283,7 +238,12 @@ struct Place<'a> {
 
 impl<'a> Place<'a> {
     /// Locks the data directory, makes sure that no etcd uses it, and removes the files of killed restores.
-    fn open(member: &'a RestoreMember, random: &str) -> Result<Self, RestoreError> {
+    fn open(
+        member: &'a RestoreMember,
+        random: &str,
+        members: &[RestoreMember],
+        options: &RestoreOptions,
+    ) -> Result<Self, RestoreError> {
         let dir = &member.data_dir;
         // Do not create the parent directory. If it is missing, the volume is not mounted.
         match DirBuilder::new().mode(0o700).create(dir) {
@@ -303,57 +263,12 @@ impl<'a> Place<'a> {
             Ok(()) => {}
         }
         let place = Self { member, prepared: dir.join(format!("{PREPARED}{random}")), _lock: lock };
-        place.check_stopped(MEMBER)?;
-        place.check_log()?;
+        member.check_place(members, options)?;
         for left in place.entries(PREPARED)? {
             fs::remove_dir_all(&left).map_err(failed("remove", &left))?;
             crash_point();
         }
         Ok(place)
-    }
-
-    /// Makes sure that no etcd uses this directory. A running etcd locks its database.
-    fn check_stopped(&self, directory: &str) -> Result<(), RestoreError> {
-        // If the files of a running etcd were deleted, its lock is invisible, but it still answers.
-        if answers(&self.member.peer_url) {
-            return Err(RestoreError::Running { data_dir: self.member.data_dir.clone() });
-        }
-        let path = self.member.data_dir.join(directory).join("snap/db");
-        let locked = match File::open(&path) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
-            opened => opened.map_err(failed("open", &path))?.try_lock(),
-        };
-        match locked {
-            Ok(()) => Ok(()),
-            Err(TryLockError::WouldBlock) => {
-                Err(RestoreError::Running { data_dir: self.member.data_dir.clone() })
-            }
-            Err(TryLockError::Error(error)) => Err(failed("lock", &path)(error)),
-        }
-    }
-
-    /// Makes sure that etcd will use the restored log.
-    fn check_log(&self) -> Result<(), RestoreError> {
-        let data_dir = &self.member.data_dir;
-        let has = |name: &str| data_dir.join(MEMBER).join(name).exists();
-        if has("snap/db") && !has("wal") {
-            return Err(RestoreError::LogElsewhere { data_dir: data_dir.clone() });
-        }
-        Ok(())
-    }
-
-    /// Makes sure that the old data are not those of another member. If two directories were exchanged, etcd would
-    /// start with the wrong id, and not find the others.
-    fn check_writer(&self, members: &[RestoreMember]) -> Result<(), RestoreError> {
-        let (member, data_dir) = (self.member.name.clone(), self.member.data_dir.clone());
-        let writer = writer_of(&data_dir.join(MEMBER));
-        let found = members.iter().find(|it| Some(it.name.as_str()) == writer.as_deref());
-        match found.map(|found| found.name.clone()) {
-            Some(found) if found != member => {
-                Err(RestoreError::Exchanged { data_dir, member, found })
-            }
-            _ => Ok(()),
-        }
     }
 
     /// Returns the latest revision in the member's current and earlier data, or 0 if none can be read.
@@ -435,7 +350,7 @@ impl<'a> Place<'a> {
                 renamed.map_err(failed("rename", &path(MEMBER)))?;
                 // A supervisor may have started etcd since the last check. That etcd would write its log into the new
                 // data.
-                let stopped = self.check_stopped(&free);
+                let stopped = self.member.check_stopped(&free);
                 stopped.inspect_err(|_| drop(fs::rename(path(&free), path(MEMBER))))?;
             }
         }
@@ -516,6 +431,8 @@ impl Default for RestoreOptions {
             only: None,
             began: None,
             owner: None,
+            wal_dir: None,
+            others_are_gone: false,
             process_group: None,
         }
     }

@@ -55,7 +55,7 @@ pub enum RestoreError {
     /// The member keeps its log in another directory.
     #[error(
         "etcd with the data in {} keeps its log elsewhere (--wal-dir), and would write that log over the restored data; \
-         move the log away, and start etcd without --wal-dir; if the log is lost, rename the directory `member`",
+         name the directory of the log in a restore on this host; or rename the directory `member`, and start etcd without --wal-dir",
         .data_dir.display()
     )]
     LogElsewhere {

@@ -2,10 +2,12 @@
 
 use std::collections::HashMap;
 use std::fs::File;
+use std::path::Path;
 
 use super::bolt::Database;
 use super::bucket::Leaves;
-use super::error::Fault;
+use super::compare::compaction;
+use super::error::{Fault, SnapshotError};
 use super::key::varint;
 use super::source::ReadAhead;
 use super::tree::Tree;
@@ -19,6 +21,23 @@ pub(crate) struct Change {
     pub(crate) is_deletion: bool,
     /// A `mvccpb.KeyValue`.
     pub(crate) row: Vec<u8>,
+}
+
+/// A row of the bucket `key`, with the facts in its name.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Row<'a> {
+    pub(crate) revision: u64,
+    pub(crate) is_deletion: bool,
+    /// A `mvccpb.KeyValue`.
+    pub(crate) content: &'a [u8],
+}
+
+/// The numbers in the content of a write.
+#[derive(Default)]
+pub(crate) struct Numbers {
+    pub(crate) created: u64,
+    pub(crate) version: u64,
+    pub(crate) has_lease: bool,
 }
 
 /// The newest row of each key that exists.
@@ -51,6 +70,39 @@ impl Change {
         let (length, rest) = varint(self.row.strip_prefix(&[0x0a])?)?;
         let rest = rest.get(usize::try_from(length).ok()?..)?;
         Some(varint(rest.strip_prefix(&[0x10])?)?.0)
+    }
+}
+
+impl<'a> Row<'a> {
+    pub(super) fn new(name: &[u8], content: &'a [u8]) -> Self {
+        Self { revision: revision_of(name), is_deletion: name.len() > 17, content }
+    }
+
+    pub(crate) fn key(self) -> &'a [u8] {
+        key_of(self.content)
+    }
+
+    pub(crate) fn numbers(self) -> Numbers {
+        let mut numbers = Numbers::default();
+        let mut rest = self.content;
+        while let Some((tag, field)) = varint(rest)
+            && let Some((number, next)) = varint(field)
+        {
+            rest = next;
+            match tag >> 3 {
+                1 | 5 => {
+                    rest = usize::try_from(number)
+                        .ok()
+                        .and_then(|length| next.get(length..))
+                        .unwrap_or_default();
+                }
+                2 => numbers.created = number,
+                4 => numbers.version = number,
+                6 => numbers.has_lease = number != 0,
+                _ => {}
+            }
+        }
+        numbers
     }
 }
 
@@ -130,6 +182,25 @@ pub(super) fn each_row(
         }
     }
     Ok(())
+}
+
+/// Reads all revisions of a database. `begin` gets the revision of its last compaction.
+pub(crate) fn scan<T>(
+    file: &File,
+    name: &Path,
+    begin: impl FnOnce(u64) -> T,
+    add: fn(&mut T, Row<'_>),
+) -> Result<T, SnapshotError> {
+    let read = || {
+        let length = file.metadata()?.len();
+        let mut state = begin(compaction(file, length)?);
+        each_row(file, length, KEYS, |name, content| {
+            add(&mut state, Row::new(name, content));
+            Ok(())
+        })?;
+        Ok(state)
+    };
+    read().map_err(|fault: Fault| fault.in_file(name))
 }
 
 /// The key is the first field. The row with which a restore raises the revision is empty, and so is its key.

@@ -8,6 +8,8 @@ use jiff::Timestamp;
 use object_store::path::Path;
 use serde::{Deserialize, Serialize};
 
+use super::ancestry::{Ancestry, Cause, Continuity, Fork, MassDeletion};
+use super::sample::Sample;
 use crate::counted::counted;
 use crate::health::HashKv;
 use crate::snapshot::{EncryptionKey, Sha256Digest};
@@ -85,6 +87,10 @@ pub struct Backup {
     /// The loss of data that this backup comes after. See [`open_loss`](Self::open_loss).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub loss: Option<Box<Loss>>,
+    #[serde(default, rename = "mass_deletion_1", skip_serializing_if = "Option::is_none")]
+    pub(in crate::backup) mass_deletion: Option<Box<MassDeletion>>,
+    #[serde(default, rename = "ancestry_1", skip_serializing_if = "Option::is_none")]
+    pub(in crate::backup) ancestry: Option<Box<Ancestry>>,
     /// The snapshot file, unless it is plain.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(in crate::backup) encoded: Option<Box<Encoded>>,
@@ -200,12 +206,24 @@ impl Backup {
         self.time > after(now, CLOCKS_DIFFER)
     }
 
-    pub(in crate::backup) fn is_local_file(&self) -> bool {
+    pub(crate) fn is_local_file(&self) -> bool {
         self.file == LOCAL_FILE
     }
 
     pub(in crate::backup) fn source(&self) -> Source {
         self.source.as_deref().copied().unwrap_or_default()
+    }
+
+    pub(in crate::backup) fn sample(&self) -> Option<&Sample> {
+        Some(&self.ancestry.as_ref()?.sample)
+    }
+
+    pub(in crate::backup) fn fork(&self) -> Option<&Fork> {
+        self.ancestry.as_ref()?.fork.as_ref()
+    }
+
+    pub(in crate::backup) fn continuity(&self) -> Option<Continuity> {
+        self.ancestry.as_ref()?.continuity
     }
 
     pub(in crate::backup) fn path(&self) -> Path {
@@ -359,8 +377,19 @@ impl fmt::Display for Backup {
         }
         if let Some(loss) = self.open_loss() {
             write!(f, "\n  WARNING: taken after a loss: {loss}")?;
+        } else if let Some(deletion) = self.open_deletion() {
+            write!(f, "\n  warning: {deletion}")?;
         } else if *keys == 0 {
             f.write_str("\n  warning: no keys; etcd is empty, or has its data in the v2 store, which no snapshot contains")?;
+        }
+        if let Some(Fork { cause: Cause::Unproved, after, .. }) = self.fork()
+            && self.continuity() == Some(Continuity::Unknown)
+        {
+            write!(
+                f,
+                "\n  note: not proved to continue the backup {}, because too little evidence is left",
+                after.escape_debug()
+            )?;
         }
         if self.unsaved_keys.is_empty() {
             return Ok(());

@@ -24,7 +24,7 @@ pub struct Survivor {
 pub enum RestoreRefusal {
     /// A member has newer data than the store.
     #[error(
-        "{survivor}, and the store ends at revision {revision}; back up the surviving member and restore that backup, or choose to ignore its newer data"
+        "{survivor}, and the store ends at revision {revision}; back up the surviving member and restore that backup, or choose to ignore its newer data{}", if *is_proved { "" } else { "; the data of that member are NOT PROVED to continue those in the store, so compare the numbers of keys" }
     )]
     #[non_exhaustive]
     Survivor {
@@ -32,6 +32,35 @@ pub enum RestoreRefusal {
         survivor: Survivor,
         /// The revision of the restore.
         revision: u64,
+        /// `false` if only the revision says that the member's data are newer.
+        is_proved: bool,
+        /// `true` if the last restore has left out good data, which `last-good` in a new restore finds.
+        follows_older_restore: bool,
+    },
+    /// An imported backup, such as a saved survivor, continues the newest data that were backed up.
+    #[error("the imported backup {} has newer data, up to revision {revision}; restore that backup, or choose to ignore its newer data", backup.escape_debug())]
+    #[non_exhaustive]
+    NewerImport {
+        /// The id of the import.
+        backup: String,
+        /// Its revision.
+        revision: u64,
+    },
+    /// The caller has named a run whose data etcd has used on this host.
+    #[error("the run {} is over, because etcd has used its data; to restore again, name no run on the first host", run.escape_debug())]
+    #[non_exhaustive]
+    RunIsOver {
+        /// The id of the run.
+        run: String,
+    },
+    /// The data directory has no data of etcd, but a directory just above or below has.
+    #[error("{} has no data of etcd, but {} has; name the directory that etcd uses, or rename the folder `member` there if etcd no longer uses it", data_dir.display(), found.display())]
+    #[non_exhaustive]
+    OtherDirectory {
+        /// The given directory.
+        data_dir: PathBuf,
+        /// The directory with data.
+        found: PathBuf,
     },
     /// An unfinished restore has other data or members.
     #[error("a restore of {} to the members {members} is unfinished since {began:.0}, and this one would not form a cluster with it; repeat its arguments, or start a new restore", data.escape_debug())]

@@ -12,8 +12,10 @@ use crate::backup::Backup;
 use crate::backup::formats::chain::{Chain, ChainId, SegmentFile};
 use crate::backup::formats::clock_watch::SKEW;
 use crate::backup::formats::last_proof::LastProof;
+use crate::backup::formats::listing::{Flaw, Flawed};
 use crate::backup::formats::loss::Acceptance;
 use crate::backup::formats::moment::{Recorded, Span, Unusable};
+use crate::backup::formats::run::{FoldRecipe, Run};
 use crate::backup::formats::step::ClockStep;
 use crate::time::after;
 
@@ -25,18 +27,22 @@ const MERGE_SECONDS: i64 = 10 * 60;
 const MERGE_BYTES: u64 = 16 << 20;
 
 /// The backups and the chains of one cluster.
-#[derive(Default)]
+#[derive(Debug, Clone, Default)]
 pub(in crate::backup) struct Coverage {
     pub(in crate::backup) backups: Vec<Backup>,
     pub(in crate::backup) chains: Vec<Chain>,
     pub(in crate::backup) steps: Vec<ClockStep>,
     pub(in crate::backup) last_proof: Option<LastProof>,
     pub(in crate::backup) acceptance: Option<Acceptance>,
+    /// The last restores that a quorum has finished, the newest first.
+    pub(in crate::backup) restores: Vec<Run>,
+    pub(in crate::backup) flawed: Vec<Flawed>,
     /// The files that cannot be understood.
     pub(in crate::backup) unknown: Vec<Unusable>,
 }
 
 /// A span, with its chain and its files.
+#[derive(Clone)]
 pub(in crate::backup) struct Stretch<'a> {
     pub(in crate::backup) chain: &'a Chain,
     pub(in crate::backup) base: &'a Backup,
@@ -56,11 +62,16 @@ impl Stretch<'_> {
 
 impl Coverage {
     /// Takes the backups of the cluster. The snapshot of an empty etcd gets its real revision.
-    pub(in crate::backup) fn with_backups(mut self, backups: Vec<Backup>) -> Self {
-        self.backups = backups;
-        for backup in &mut self.backups {
+    pub(in crate::backup) fn with_backups(mut self, mut backups: Vec<Backup>) -> Self {
+        for backup in &mut backups {
             backup.revision = backup.revision.max(EMPTY);
         }
+        self.mark(&mut backups, |backup| {
+            self.flawed
+                .iter()
+                .any(|entry| entry.flaw == Flaw::FromFuture && entry.time == Some(backup.time))
+        });
+        self.backups = backups;
         self
     }
 
@@ -77,8 +88,19 @@ impl Coverage {
         Recorded { spans: all.into_iter().map(|stretch| stretch.span).collect(), unusable }
     }
 
+    /// Returns the chains without a base, unless a later backup of their history has all their writes.
     fn orphans(&self) -> impl Iterator<Item = &Chain> {
-        self.chains.iter().filter(|chain| !chain.files.is_empty() && self.bases(chain).is_empty())
+        let is_replaced = |chain: &Chain| {
+            self.taken().any(|backup| {
+                ChainId::of(backup).owner == chain.id.owner
+                    && backup.revision >= chain.last_revision()
+                    && self.is_after(backup, chain)
+                    && backup.open_loss().is_none_or(|loss| loss.time < chain.id.began)
+            })
+        };
+        self.chains.iter().filter(move |chain| {
+            !chain.files.is_empty() && self.bases(chain).is_empty() && !is_replaced(chain)
+        })
     }
 
     /// Returns all spans, the one that ends last first.
@@ -98,7 +120,8 @@ impl Coverage {
                     until,
                     first_revision: base.revision,
                     last_revision: last,
-                    breaks_off: Some(last) < highest,
+                    breaks_off: Some(last) < highest
+                        && !self.is_kept_alone(chain, base.revision, last),
                 };
                 covered = last;
                 all.push(Stretch { chain, base, files, span });
@@ -176,32 +199,55 @@ impl Coverage {
 
     /// Returns the backups on which the segments of a chain can build, the lowest revision first.
     pub(in crate::backup) fn bases(&self, chain: &Chain) -> Vec<&Backup> {
-        let is_base = |backup: &&Backup| {
-            chain.has_base(backup) && self.stepped_order(backup, chain).is_none()
-        };
-        let mut bases: Vec<_> = self.backups.iter().filter(is_base).collect();
+        let mut bases: Vec<_> =
+            self.backups.iter().filter(|backup| self.is_base(backup, chain)).collect();
         bases.sort_by_key(|base| (base.revision, base.time));
         bases
     }
 
-    /// Returns the files that no moment since `oldest` needs. The chain stays whole from the last backup before that time.
-    pub(in crate::backup) fn expired(&self, chain: &Chain, oldest: Timestamp) -> Vec<SegmentFile> {
-        let is_ended = chain.files.iter().all(|file| file.until < oldest);
-        // Even an old end of the newest chain is the newest state that exists.
-        let is_replaced = self.backups.iter().any(|it| {
-            it.imported.is_none()
-                && chain.files.iter().all(|file| file.until < it.time)
-                && (it.cluster_id.to_string()
-                    != chain.id.owner.split('-').next().unwrap_or_default()
-                    || chain.files.iter().all(|file| file.last <= it.revision))
-        });
-        let bases = self.bases(chain);
-        let base = bases.iter().rfind(|base| base.time <= oldest);
-        // The file with the revision of that backup shows that it has the same history.
-        let needless = |file: &&SegmentFile| {
-            is_ended && is_replaced || base.is_some_and(|base| file.last < base.revision)
-        };
-        chain.files.iter().filter(needless).copied().collect()
+    /// A chain can outlast a loss if the data come back. The backups from between are not its bases.
+    pub(in crate::backup) fn is_base(&self, backup: &Backup, chain: &Chain) -> bool {
+        let is_after_loss = backup.loss.as_ref().is_some_and(|loss| loss.time >= chain.id.began)
+            && backup.continuity().is_some()
+            && ChainId::of(backup) != chain.id;
+        chain.has_base(backup) && !is_after_loss && self.stepped_order(backup, chain).is_none()
+    }
+
+    /// Returns `true` if the backup was taken after the last segment of the chain.
+    pub(super) fn is_after(&self, backup: &Backup, chain: &Chain) -> bool {
+        self.stepped_order(backup, chain)
+            .map_or_else(|| Some(backup.time) > chain.until(), Ordering::is_gt)
+    }
+
+    /// Returns `true` if the clock has stepped back behind the time of this backup.
+    pub(in crate::backup) fn is_misdated(&self, backup: &Backup) -> bool {
+        self.steps.iter().any(|step| step.follows_backup(backup))
+    }
+
+    pub(in crate::backup) fn backup(&self, id: &str) -> Option<&Backup> {
+        self.backups.iter().find(|backup| backup.id() == id)
+    }
+
+    /// Returns the last file of the recording that continues a backup.
+    pub(super) fn recorded_end(&self, backup: &Backup) -> Option<(&Chain, SegmentFile)> {
+        let own = self.chains.iter().filter(|chain| self.is_base(backup, chain));
+        let files = own.flat_map(|chain| chain.files.iter().map(move |file| (chain, *file)));
+        files.filter(|(_, file)| file.last > backup.revision).max_by_key(|(_, file)| file.last)
+    }
+
+    pub(in crate::backup) fn stretch_of(&self, recipe: &FoldRecipe) -> Option<Stretch<'_>> {
+        self.stretches().into_iter().find(|stretch| {
+            stretch.chain.id.name() == recipe.chain && stretch.has_revision(recipe.revision)
+        })
+    }
+
+    /// Returns `true` if these revisions have outlived the next segments because a restore may need them.
+    fn is_kept_alone(&self, chain: &Chain, first: u64, last: u64) -> bool {
+        let deletions =
+            self.taken().filter_map(|backup| Some(backup.mass_deletion.as_ref()?.revision));
+        let restored = self.restores.iter().filter_map(|run| Some(run.recipe.as_ref()?.revision));
+        deletions.chain(restored).any(|revision| (first..=last).contains(&revision))
+            && self.bases(chain).last().is_some_and(|base| base.revision > last)
     }
 }
 

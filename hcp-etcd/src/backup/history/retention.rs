@@ -1,14 +1,17 @@
 //! [`Retention`]: the rules for keeping backups.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde::{Deserialize, Serialize};
 
 use crate::backup::Backup;
+use crate::backup::formats::ancestry::{Cause, Continuity};
 
+/// The number of unproved branches with several backups whose ends stay, and of those with one backup.
+const UNPROVED_BRANCHES: usize = 2;
 const HOUR: i64 = 60 * 60;
 const DAY: i64 = 24 * HOUR;
 
@@ -18,7 +21,7 @@ const DAY: i64 = 24 * HOUR;
 /// without a backup do not count.
 ///
 /// The newest backup of each etcd cluster is always kept, and so is the newest complete one. A backup is also kept if
-/// the next one has a lower revision or another history. So if etcd loses its data and starts again, the backups of the
+/// the next backup does not continue it, or is not proved to. So if etcd loses its data and starts again, the backups of the
 /// empty cluster do not replace the last one of the old cluster. A backup from the future is kept, but does not count,
 /// because a clock was wrong.
 ///
@@ -58,26 +61,23 @@ impl Retention {
         let (mut spared, mut attached) = (BTreeSet::new(), BTreeSet::new());
         let mut periods = [self.hourly, self.daily, self.weekly, self.monthly]
             .map(|wanted| (wanted, BTreeSet::new()));
-        // If etcd starts again without data, it may get the id of the old cluster. Its revision is then lower, unless nobody
-        // takes a backup for a while. Its history is unknown for some minutes.
-        let (mut newer_revision, mut born) = (u64::MAX, None);
-        let last_good: BTreeSet<_> =
-            backups.iter().filter_map(|it| Some(&*it.loss.as_ref()?.last_good)).collect();
+        // The history of Kubernetes is unknown for some minutes.
+        let mut born = None;
+        let ends = branch_ends(&newest_first);
+        let losses = backups.iter().filter_map(|it| Some(&*it.loss.as_ref()?.last_good));
+        let deletions =
+            backups.iter().filter_map(|it| Some(&*it.mass_deletion.as_ref()?.last_good));
+        let last_good: BTreeSet<_> = losses.chain(deletions).collect();
         let mut regular = 0;
         let is_kept = |(index, backup): (usize, &&Backup)| {
             let is_extra = backup.attachment.as_ref().is_some_and(|attached| attached.is_extra);
             let mut kept = if is_extra { index } else { regular } < self.last;
             regular += usize::from(!is_extra);
-            kept |= last_good.contains(backup.id())
-                || backup.revision > std::mem::replace(&mut newer_revision, backup.revision);
-            // The first backup after such a loss is the only evidence of it.
-
-            kept |=
-                newest_first.get(index + 1).is_some_and(|older| older.revision > backup.revision);
-
-            kept |= newest_first[..index]
-                .last()
-                .is_some_and(|newer| newer.cluster_id != backup.cluster_id);
+            kept |= last_good.contains(backup.id()) || ends.contains_key(&index);
+            // Without a stored mark, the first backup after a loss is the only evidence of the loss.
+            kept |= newest_first.get(index + 1).is_some_and(|older| {
+                older.revision > backup.revision || backup.has_older_compaction(older)
+            });
             born = backup.born.or(born);
             kept |= spared.insert((backup.cluster_id, born, backup.unsaved_keys.is_empty()));
             kept |= backup.has_attachment() && attached.insert((backup.cluster_id, born));
@@ -89,6 +89,35 @@ impl Retention {
         let kept: Vec<_> = newest_first.iter().enumerate().map(is_kept).collect();
         newest_first.into_iter().zip(kept).filter(|(_, kept)| !kept).map(|(b, _)| b).collect()
     }
+}
+
+/// Returns the index of the last backup of each earlier branch that must stay, and the event after it.
+pub(super) fn branch_ends(newest_first: &[&Backup]) -> BTreeMap<usize, Cause> {
+    let mut ends = BTreeMap::new();
+    // An etcd that replaces all its keys all the time begins an unproved branch with each backup.
+    let mut proved_ends = 0;
+    let mut unproved_ends = 0;
+    for (index, pair) in (1..).zip(newest_first.windows(2)) {
+        let end = pair[1];
+        let Some(cause) = pair[0].cause_since(end) else { continue };
+        let own_cause = end
+            .fork()
+            .map(|fork| fork.cause)
+            .or_else(|| end.cause_since(newest_first.get(index + 1)?));
+        if cause == Cause::Unproved && own_cause == Some(Cause::Unproved) {
+            let count = if end.continuity().is_some_and(Continuity::is_yes) {
+                &mut proved_ends
+            } else {
+                &mut unproved_ends
+            };
+            *count += 1;
+            if *count > UNPROVED_BRANCHES {
+                continue;
+            }
+        }
+        ends.insert(index, cause);
+    }
+    ends
 }
 
 /// Returns numbers for the hour, day, week and month of a backup.
@@ -134,6 +163,8 @@ pub(in crate::backup) mod tests {
             imported: None,
             folded: None,
             loss: None,
+            mass_deletion: None,
+            ancestry: None,
             source: None,
             encoded: None,
             attachment: None,

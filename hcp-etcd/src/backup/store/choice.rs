@@ -2,9 +2,12 @@
 
 use std::fmt;
 
-use super::{BackupStore, FoldRecipe, LocalFold};
+use super::target::Target;
+use super::{BackupStore, LocalFold};
 use crate::backup::formats::error::not_recorded;
-use crate::backup::{Backup, BackupError, Moment};
+use crate::backup::history::coverage::Coverage;
+use crate::backup::history::head::{Aim, Head};
+use crate::backup::{Backup, BackupError, Branches, DataWarning, FoldRecipe, Moment};
 
 /// The data that a restore asks for.
 #[non_exhaustive]
@@ -24,6 +27,8 @@ pub struct Chosen {
     pub store: BackupStore,
     /// The manifest.
     pub backup: Backup,
+    /// For `latest` and `last-good`: what the choice leaves out, or cannot prove.
+    pub warnings: Vec<DataWarning>,
     pub(crate) recipe: Option<FoldRecipe>,
 }
 
@@ -47,7 +52,6 @@ impl BackupStore {
     /// [`BackupError::DataLost`] for [`Moment::Latest`] after a loss, [`BackupError::NotRecorded`]
     /// if the store lacks the data, and the errors of [`fold`](Self::fold).
     pub async fn choose(&self, cluster: &str, choice: &DataChoice) -> Result<Chosen, BackupError> {
-        let stored = |backup| Chosen { store: self.clone(), backup, recipe: None };
         let moment = match choice {
             DataChoice::Backup(id) => {
                 let missing = || {
@@ -56,46 +60,90 @@ impl BackupStore {
                         None,
                     )
                 };
-                return self.get(cluster, id).await?.map(stored).ok_or_else(missing);
+                return self
+                    .get(cluster, id)
+                    .await?
+                    .map(|backup| self.stored(backup))
+                    .ok_or_else(missing);
             }
             DataChoice::At(moment) => *moment,
         };
-        if choice.wants_newest()
-            && let Some(backup) = Box::pin(self.unsurpassed(cluster, moment)).await?
-        {
-            return Ok(stored(backup));
+        match Aim::of(moment) {
+            Some(aim) => Box::pin(self.choose_newest(cluster, aim)).await,
+            None => Ok(self.fold_locally(cluster, moment).await?.into()),
         }
-        Ok(self.fold_locally(cluster, moment).await?.into())
     }
 
-    /// Returns the newest backup for this moment, or `None` if a recording has later changes.
-    async fn unsurpassed(
+    /// Returns the branches of a cluster's history, and what a restore would choose. Reads no segment.
+    ///
+    /// # Errors
+    /// [`BackupError::Store`] if the store cannot list its files.
+    pub async fn branches(&self, cluster: &str) -> Result<Branches, BackupError> {
+        Ok(self.coverage(cluster).await?.branches())
+    }
+
+    pub(in crate::backup) async fn choose_newest(
         &self,
         cluster: &str,
-        moment: Moment,
-    ) -> Result<Option<Backup>, BackupError> {
-        let mut listing = self.listing(cluster).await?;
-        let coverage = self.coverage(cluster).await?.for_moment(moment);
-        if let (Moment::LastGood, Err(BackupError::DataLost(loss))) = (moment, listing.newest()) {
-            listing.backups.retain(|backup| backup.time <= loss.time);
+        aim: Aim,
+    ) -> Result<Chosen, BackupError> {
+        let mut lists = 0;
+        loop {
+            let listed = self.coverage(cluster).await?;
+            match Box::pin(self.choose_among(cluster, &listed, aim)).await {
+                Err(error) if self.is_overtaken(cluster, &listed, &error, &mut lists).await => {}
+                chosen => return chosen,
+            }
         }
-        let missing = || {
-            not_recorded(
-                format!("the store has no backup of {cluster}; check the name and the store"),
-                None,
-            )
+    }
+
+    async fn choose_among(
+        &self,
+        cluster: &str,
+        coverage: &Coverage,
+        aim: Aim,
+    ) -> Result<Chosen, BackupError> {
+        let Some(head) = coverage.choose(aim)? else {
+            let problem =
+                format!("the store has no backup of {cluster}; check the name and the store");
+            let file = self.unstored_backup(cluster).cloned();
+            return file
+                .map(|backup| self.stored(backup))
+                .ok_or_else(|| not_recorded(problem, None));
         };
-        let newest = listing.newest()?.ok_or_else(missing)?;
-        let recorded = coverage.recorded(cluster);
-        // The fold names the recorded files that cannot be used.
-        let is_enough = recorded.newer_than(newest).is_none() && recorded.unusable.is_empty();
-        Ok(is_enough.then(|| newest.clone()))
+        let mut chosen = self.open_head(coverage, &head).await?;
+        if let Some(earlier) = coverage.before_recorded_deletion(aim, &head, &chosen.backup) {
+            chosen = self.open_head(coverage, &earlier).await?;
+        }
+        chosen.warnings = coverage.warnings(&chosen.backup, Some(aim));
+        Ok(chosen)
+    }
+
+    async fn open_head(&self, coverage: &Coverage, head: &Head<'_>) -> Result<Chosen, BackupError> {
+        if let Some(stretch) = &head.stretch {
+            self.check_no_rival(coverage, stretch, Moment::Latest).await?;
+            let target = Target::new(coverage, stretch, head.revision);
+            return Ok(Box::pin(self.fold_target(&target, None)).await?.into());
+        }
+        if let Some(newest) = coverage.stretches().first()
+            && !coverage.recorded(&head.backup.cluster).unusable.is_empty()
+        {
+            self.check_no_rival(coverage, newest, Moment::Latest).await?;
+        }
+        // A coverage corrects the revision of an empty etcd, but a reader needs the stored manifest.
+        let stored = self.get(&head.backup.cluster, head.backup.id()).await?;
+        let revision = stored.map_or(head.revision, |stored| stored.revision);
+        Ok(self.stored(Backup { revision, ..head.backup.clone() }))
+    }
+
+    fn stored(&self, backup: Backup) -> Chosen {
+        Chosen { store: self.clone(), backup, warnings: Vec::new(), recipe: None }
     }
 }
 
 impl From<LocalFold> for Chosen {
     fn from(LocalFold { store, backup, recipe }: LocalFold) -> Self {
-        Self { store, backup, recipe: Some(recipe) }
+        Self { store, backup, warnings: Vec::new(), recipe: Some(recipe) }
     }
 }
 

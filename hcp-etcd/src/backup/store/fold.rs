@@ -17,10 +17,14 @@ use crate::backup::formats::codec::Encoding;
 use crate::backup::formats::error::{damaged, unusable_file};
 use crate::backup::formats::manifest::new_file;
 use crate::backup::formats::trail::{Mark, Seam};
+use crate::backup::history::census::may_be_mass_deletion;
 use crate::backup::history::coverage::{Coverage, EMPTY};
+use crate::backup::history::survey::{Reference, Survey};
 use crate::backup::store::scratch::unnamed_file;
 use crate::backup::store::segment::Segment;
-use crate::backup::{Backup, BackupError, Folded, Imported, ImportedKind, Moment, UnprovedSeam};
+use crate::backup::{
+    Backup, BackupError, Folded, Imported, ImportedKind, MassDeletion, Moment, UnprovedSeam,
+};
 use crate::clock::{Clock, SystemClock};
 use crate::snapshot::fold::Fold;
 use crate::snapshot::import::seal;
@@ -38,6 +42,7 @@ struct Progress {
     /// The mark of `reached`, if its segment has one.
     mark: Option<Mark>,
     seams: Vec<Seam>,
+    deletions: u64,
     damaged_bases: Vec<String>,
     foreign_bases: Vec<String>,
 }
@@ -67,7 +72,7 @@ impl BackupStore {
         self.signatures.check_writable()?;
         let mut lists = 0;
         loop {
-            let listed = self.coverage(cluster).await?.for_moment(moment);
+            let listed = self.coverage(cluster).await?;
             match Box::pin(self.store_fold(&listed, moment)).await {
                 Err(error) if self.is_overtaken(cluster, &listed, &error, &mut lists).await => {}
                 folded => return folded,
@@ -132,7 +137,7 @@ impl BackupStore {
     ) -> Result<(Index, Backup), BackupError> {
         let mut lists = 0;
         let (backup, Verified { file, .. }) = loop {
-            let listed = self.coverage(cluster).await?.for_moment(moment);
+            let listed = self.coverage(cluster).await?;
             let building =
                 async { self.build(&self.target(&listed, moment).await?, OldValues::Kept).await };
             match Box::pin(building).await {
@@ -204,6 +209,7 @@ impl BackupStore {
                             target: target.revision,
                             time,
                             last_write: None,
+                            deletions: 0,
                             mark,
                             seams,
                             damaged_bases,
@@ -246,7 +252,7 @@ impl BackupStore {
         .await
     }
 
-    pub(super) async fn blocking<T: Send + 'static>(
+    pub(crate) async fn blocking<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> Result<T, BackupError> + Send + 'static,
     ) -> Result<T, BackupError> {
@@ -301,6 +307,8 @@ impl Progress {
                 return Err(damaged(path, "continues another history"));
             }
             self.fold.add(next.number, &next.changes).map_err(unusable_file(&store.scratch))?;
+            self.deletions +=
+                next.changes.iter().filter(|change| change.is_deletion).count() as u64;
             (self.reached, self.mark, self.last_write) = (next.number, mark, Some(next.at));
         }
         self.fold.add_leases(&batch.leases);
@@ -314,6 +322,18 @@ impl Progress {
         Ok(())
     }
 
+    fn mass_deletion(
+        &mut self,
+        base: &Backup,
+        name: &std::path::Path,
+    ) -> Result<Option<MassDeletion>, RestoreError> {
+        if base.open_deletion().is_none() && !may_be_mass_deletion(base, self.deletions) {
+            return Ok(None);
+        }
+        let begin = |compacted| Survey::new(compacted, vec![Reference::of(base)]);
+        Ok(self.fold.scan(name, begin, Survey::add)?.finish().deletion_since(base))
+    }
+
     fn finish(
         mut self,
         base: &Backup,
@@ -322,6 +342,7 @@ impl Progress {
     ) -> Result<(Backup, Verified), BackupError> {
         let mut file = unnamed_file(scratch)?;
         let name = PathBuf::from(format!("the fold of {}", base.path()));
+        let mass_deletion = self.mass_deletion(base, &name)?.map(Box::new);
         let compaction = (old_values == OldValues::Dropped).then_some(self.target);
         let written = self.fold.write(&file, &name, compaction).map_err(RestoreError::from)?;
         let wrong =
@@ -365,6 +386,7 @@ impl Progress {
                 unproved_seams: Some(unproved.collect()),
                 last_write: self.last_write,
             })),
+            mass_deletion,
             encoded: None,
             attachment: None,
             ..base.clone()

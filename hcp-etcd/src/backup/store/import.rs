@@ -8,6 +8,7 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use object_store::memory::InMemory;
 use tokio::task::spawn_blocking;
+use tracing::warn;
 
 use crate::backup::formats::error::unusable_file;
 use crate::backup::formats::manifest::{LOCAL_FILE, PLAIN_FORMAT, check_name, new_file};
@@ -16,7 +17,7 @@ use crate::backup::formats::unpack::{Failure, Input, Output, unpack};
 use crate::backup::store::scratch::unnamed_file;
 use crate::backup::store::source::{CLUSTER_VERSION, openshift_id_in};
 use crate::backup::{
-    Archive, Backup, BackupError, ImportOptions, ImportProblem, Imported, ImportedKind,
+    Archive, Backup, BackupError, ImportOptions, ImportProblem, Imported, ImportedKind, Weakening,
 };
 use crate::clock::{Clock, SystemClock};
 use crate::snapshot::SnapshotError;
@@ -46,6 +47,37 @@ impl BackupStore {
     ) -> Result<Backup, BackupError> {
         let path = file.to_owned();
         self.import_input(cluster, file, move || Input::open(&path), options).await
+    }
+
+    /// Imports the database of a member, and encrypts it if the newest backup is encrypted. A restore
+    /// has only the private key, so its public key is used if the store has no recipients.
+    pub(crate) async fn import_survivor(
+        &self,
+        cluster: &str,
+        file: &Path,
+        options: &ImportOptions,
+    ) -> Result<Backup, BackupError> {
+        let mut store = self.clone();
+        let weakenings = self.weakenings(cluster).await?;
+        if weakenings.contains(&Weakening::Unsigned) {
+            warn!(target: "hcp_etcd::unchecked", "{}", Weakening::Unsigned);
+        }
+        if weakenings.contains(&Weakening::Unencrypted) {
+            store.codec.keep_encrypting();
+            if !store.has_recipients() {
+                if self
+                    .recent_listing(cluster, None)
+                    .await?
+                    .backups
+                    .first()
+                    .is_some_and(Backup::is_encrypted)
+                {
+                    return Err(BackupError::EncryptionRequired);
+                }
+                warn!(target: "hcp_etcd::unchecked", "{}", Weakening::Unencrypted);
+            }
+        }
+        store.import(cluster, file, options).await
     }
 
     /// Does the same as [`import`](Self::import) for a stream, such as a pipe from `age -d`. The plain data never get a
@@ -157,6 +189,8 @@ fn examine(
         imported: Some(Imported { at: now, kind, archive }),
         folded: None,
         loss: None,
+        mass_deletion: None,
+        ancestry: None,
         source: None,
         encoded: None,
         attachment: None,

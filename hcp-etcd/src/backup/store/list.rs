@@ -10,8 +10,9 @@ use object_store::ObjectMeta;
 use object_store::path::Path;
 use tracing::warn;
 
-use crate::backup::formats::loss::{Acceptance, mark};
+use crate::backup::formats::loss::Acceptance;
 use crate::backup::formats::manifest::{StoredFile, directory, id_of, stem_of};
+use crate::backup::history::coverage::Coverage;
 use crate::backup::{Backup, BackupError, Flaw, Flawed, Listing};
 use crate::clock::{Clock, SystemClock};
 use crate::time::after;
@@ -32,7 +33,7 @@ pub(in crate::backup) struct Found {
     pub(super) acceptance: Option<Acceptance>,
     /// The manifests that cannot be used, or whose snapshot is missing or incomplete.
     unusable: Vec<Path>,
-    flawed: Vec<Flawed>,
+    pub(super) flawed: Vec<Flawed>,
     /// The errors of the manifests that cannot be read.
     errors: Vec<BackupError>,
     unread: usize,
@@ -102,6 +103,14 @@ impl BackupStore {
         cluster: &str,
         openshift_id: Option<&str>,
     ) -> Result<Listing, BackupError> {
+        self.find_recent(cluster, openshift_id).await?.into_listing()
+    }
+
+    pub(super) async fn find_recent(
+        &self,
+        cluster: &str,
+        openshift_id: Option<&str>,
+    ) -> Result<Found, BackupError> {
         let found = self.find_among(cluster, self.files(cluster).await?, RECENT).await;
         let is_enough = found.unread == 0
             || found.backups.iter().any(|backup| {
@@ -110,9 +119,9 @@ impl BackupStore {
                     && !backup.is_from_future(SystemClock.now())
             });
         if is_enough {
-            return found.into_listing();
+            return Ok(found);
         }
-        self.find_among(cluster, found.files, usize::MAX).await.into_listing()
+        Ok(self.find_among(cluster, found.files, usize::MAX).await)
     }
 
     /// Returns only the backups of a [`listing`](Self::listing). **The first one may not be the newest,** because
@@ -229,9 +238,8 @@ impl BackupStore {
         });
         let acceptance = self.acceptance(cluster, &files).await;
         let steps = self.clock_steps(&files).await;
-        mark(&mut backups, acceptance, |backup| {
-            backup.is_from_future(now) || steps.iter().any(|step| step.follows_backup(backup))
-        });
+        Coverage { steps, acceptance, ..Coverage::default() }
+            .mark(&mut backups, |backup| backup.is_from_future(now));
         flawed.extend(lost_manifest(cluster, &files, now));
         flawed.sort_by(|a, b| b.manifest.cmp(&a.manifest));
         self.forget_small(&files, &unusable);

@@ -7,9 +7,7 @@ use std::sync::Arc;
 
 use futures_util::stream::{self, BoxStream, StreamExt as _};
 use hyper::body::Bytes;
-use jiff::Timestamp;
 use object_store::path::Path;
-use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;
 
 use super::BackupStore;
@@ -18,7 +16,7 @@ use super::target::Target;
 use crate::backup::formats::error::not_recorded;
 use crate::backup::formats::pipe::PIECE;
 use crate::backup::history::coverage::Coverage;
-use crate::backup::{Backup, BackupError, Moment};
+use crate::backup::{Backup, BackupError, FoldRecipe, Moment};
 
 /// A fold in a file without a name, which lasts as long as a clone of its `store`.
 #[non_exhaustive]
@@ -33,18 +31,6 @@ pub struct LocalFold {
     pub recipe: FoldRecipe,
 }
 
-/// The inputs of a [`LocalFold`]. They have no secrets, and stay valid while the recording goes on.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[doc(hidden)]
-pub struct FoldRecipe {
-    chain: String,
-    revision: u64,
-    time: Timestamp,
-    base: String,
-    /// The id of the backup that has the attachment.
-    whole: Option<String>,
-}
-
 /// The files of a [`LocalFold`], or a snapshot that was opened as a file.
 pub(super) struct Unstored {
     backup: Backup,
@@ -57,7 +43,6 @@ pub(super) struct Unstored {
 #[derive(Clone, Copy)]
 enum Wanted<'a> {
     Moment(Moment),
-    RecordedEnd,
     Again(&'a FoldRecipe),
 }
 
@@ -101,14 +86,6 @@ impl BackupStore {
         }
     }
 
-    /// Folds the end of the newest span for a drill, even if a backup is newer.
-    pub(in crate::backup) async fn fold_recorded_end(
-        &self,
-        cluster: &str,
-    ) -> Result<LocalFold, BackupError> {
-        Box::pin(self.fold_wanted(cluster, Wanted::RecordedEnd)).await
-    }
-
     async fn fold_wanted(
         &self,
         cluster: &str,
@@ -116,10 +93,7 @@ impl BackupStore {
     ) -> Result<LocalFold, BackupError> {
         let mut lists = 0;
         loop {
-            let mut listed = self.coverage(cluster).await?;
-            if let Wanted::Moment(moment) = wanted {
-                listed = listed.for_moment(moment);
-            }
+            let listed = self.coverage(cluster).await?;
             match Box::pin(self.build_unstored(&listed, wanted)).await {
                 Err(error) if self.is_overtaken(cluster, &listed, &error, &mut lists).await => {}
                 built => return built,
@@ -132,23 +106,31 @@ impl BackupStore {
         coverage: &Coverage,
         wanted: Wanted<'_>,
     ) -> Result<LocalFold, BackupError> {
-        let target = match wanted {
-            Wanted::Moment(moment) => self.target(coverage, moment).await?,
-            Wanted::RecordedEnd => self.recorded_end(coverage).await?,
-            Wanted::Again(recipe) => recipe.target(coverage)?,
-        };
-        let (mut backup, snapshot) = self.build(&target, OldValues::Dropped).await?;
-        let recipe = match wanted {
-            Wanted::Again(recipe) => recipe.clone(),
-            Wanted::Moment(_) | Wanted::RecordedEnd => FoldRecipe {
-                chain: target.chain.id.name(),
-                revision: target.revision,
-                time: backup.time,
-                base: backup.folded.as_ref().map(|fold| fold.base.clone()).unwrap_or_default(),
-                whole: target.whole.map(|whole| whole.id().to_owned()),
-            },
-        };
-        let attachment = self.inherit_attachment(&target, &mut backup).await?;
+        match wanted {
+            Wanted::Moment(moment) => {
+                self.fold_target(&self.target(coverage, moment).await?, None).await
+            }
+            Wanted::Again(recipe) => {
+                self.fold_target(&recipe.target(coverage)?, Some(recipe)).await
+            }
+        }
+    }
+
+    /// Folds a target on this machine. `earlier` is the recipe if this repeats a fold.
+    pub(super) async fn fold_target(
+        &self,
+        target: &Target<'_>,
+        earlier: Option<&FoldRecipe>,
+    ) -> Result<LocalFold, BackupError> {
+        let (mut backup, snapshot) = self.build(target, OldValues::Dropped).await?;
+        let recipe = earlier.cloned().unwrap_or_else(|| FoldRecipe {
+            chain: target.chain.id.name(),
+            revision: target.revision,
+            time: backup.time,
+            base: backup.folded.as_ref().map(|fold| fold.base.clone()).unwrap_or_default(),
+            whole: target.whole.map(|whole| whole.id().to_owned()),
+        });
+        let attachment = self.inherit_attachment(target, &mut backup).await?;
         // No stored file has such a name.
         let history = crc32c::crc32c(recipe.chain.as_bytes());
         backup.file = format!("fold-{}-{history:08x}.db", recipe.revision);
@@ -201,10 +183,7 @@ impl BackupStore {
 
 impl FoldRecipe {
     fn target<'a>(&self, coverage: &'a Coverage) -> Result<Target<'a>, BackupError> {
-        let stretch = coverage.stretches().into_iter().find(|stretch| {
-            stretch.chain.id.name() == self.chain && stretch.has_revision(self.revision)
-        });
-        let stretch = stretch.ok_or_else(|| {
+        let stretch = coverage.stretch_of(self).ok_or_else(|| {
             let problem = format!("the store no longer has revision {}", self.revision);
             not_recorded(problem, None)
         })?;

@@ -25,6 +25,8 @@ impl BackupStore {
     ///
     /// If etcd has lost its data, the last backup of those data is read too. If it is damaged, the ones before it stay.
     ///
+    /// The backups that `latest`, `last-good` or a recording build on stay as well.
+    ///
     /// Also deletes the files of killed processes, if they are a day older than the newest file.
     ///
     /// # Errors
@@ -47,7 +49,7 @@ impl BackupStore {
         cluster: &str,
         retention: &Retention,
     ) -> Result<Vec<Backup>, BackupError> {
-        self.expired_among(self.find(cluster).await?.backups, retention, None).await
+        self.expired_among(cluster, &self.find(cluster).await?, |_| true, retention, None).await
     }
 
     /// Does the same as [`prune`](Self::prune). `good` is a backup that was just read to its end. If it is given, only
@@ -62,9 +64,9 @@ impl BackupStore {
         let found = self.find(cluster).await?;
 
         let is_ours =
-            |backup: &&Backup| good.is_none_or(|good| good.openshift_id == backup.openshift_id);
-        let ours = found.backups.iter().filter(is_ours).cloned().collect();
-        let expired = self.delete_expired(ours, retention, good, on_deletion).await?;
+            |backup: &Backup| good.is_none_or(|good| good.openshift_id == backup.openshift_id);
+        let expired = self.expired_among(cluster, &found, is_ours, retention, good).await?;
+        self.delete_all(&expired, on_deletion).await?;
         // Use the clock that is behind, ours or that of the store, because another replica may be about to write a
         // manifest.
         let now = found.files.iter().map(written_at).max().unwrap_or_default();
@@ -84,9 +86,9 @@ impl BackupStore {
         let found = self.find(cluster).await?;
         // A full store gets no new files, so they do not tell its time.
         self.delete_abandoned(cluster, &found, SystemClock.now()).await?;
-        let mut ours = found.backups;
-        ours.retain(|backup| backup.openshift_id.as_deref() == openshift_id);
-        self.delete_expired(ours, retention, None, on_deletion).await
+        let is_ours = |backup: &Backup| backup.openshift_id.as_deref() == openshift_id;
+        let expired = self.expired_among(cluster, &found, is_ours, retention, None).await?;
+        self.delete_all(&expired, on_deletion).await.map(|()| expired)
     }
 
     /// Deletes one backup, even if it is the last one. Nothing else deletes an imported backup.
@@ -142,33 +144,40 @@ impl BackupStore {
         self.delete_files(backup).await
     }
 
-    async fn delete_expired(
+    async fn delete_all(
         &self,
-        backups: Vec<Backup>,
-        retention: &Retention,
-        good: Option<&Backup>,
+        expired: &[Backup],
         on_deletion: Listener<'_>,
-    ) -> Result<Vec<Backup>, BackupError> {
-        let expired = self.expired_among(backups, retention, good).await?;
-        for backup in &expired {
+    ) -> Result<(), BackupError> {
+        for backup in expired {
             self.delete_and_tell(backup, on_deletion).await?;
         }
-        Ok(expired)
+        Ok(())
     }
 
     async fn expired_among(
         &self,
-        backups: Vec<Backup>,
+        cluster: &str,
+        found: &Found,
+        is_ours: impl Fn(&Backup) -> bool,
         retention: &Retention,
         good: Option<&Backup>,
     ) -> Result<Vec<Backup>, BackupError> {
         let mut clusters = BTreeMap::<_, Vec<_>>::new();
-        for backup in backups.into_iter().filter(|backup| backup.imported.is_none()) {
-            clusters.entry(backup.openshift_id.clone()).or_default().push(backup);
+        for backup in &found.backups {
+            if backup.imported.is_none() && is_ours(backup) {
+                clusters.entry(&backup.openshift_id).or_default().push(backup.clone());
+            }
         }
         let mut expired = Vec::new();
         for backups in clusters.values() {
             expired.extend(self.replaced(backups, retention, good).await?);
+        }
+        if !expired.is_empty() {
+            let chains = self.permitted_chains(cluster).await?;
+            let coverage = Box::pin(self.coverage_of(cluster, chains, found)).await?;
+            let needed = coverage.needed_backups();
+            expired.retain(|backup| !needed.contains(backup.id()));
         }
         Ok(expired)
     }
@@ -207,7 +216,7 @@ impl BackupStore {
         let expired: BTreeSet<_> =
             retention.expired(backups, SystemClock.now()).into_iter().map(Backup::id).collect();
         let continues = |new: &Backup, old: &Backup| {
-            (new.cluster_id, new.born) == (old.cluster_id, old.born) && new.revision >= old.revision
+            new.cause_since(old).is_none() && new.mass_deletion == old.mass_deletion
         };
         let mut replaced = Vec::new();
         for (age, history) in backups.chunk_by(continues).enumerate() {

@@ -1,6 +1,7 @@
 //! The records through which the hosts of a restore agree: `NUMBER.restore`, and `NUMBER.MEMBER.restored`.
 
 use jiff::Timestamp;
+use object_store::ObjectMeta;
 use object_store::path::Path;
 use tracing::warn;
 
@@ -8,40 +9,67 @@ use super::BackupStore;
 use super::objects::entry_of;
 use crate::backup::BackupError;
 use crate::backup::formats::manifest::directory;
-use crate::backup::tasks::restore::{Run, SharedRun};
-use crate::snapshot::raised_revision;
+use crate::backup::formats::run::{Run, SharedRun};
 use crate::topology::MemberName;
+
+/// The number of restores that count for the choice of data.
+const REMEMBERED: usize = 8;
 
 impl BackupStore {
     /// Returns the number of the last restore, or 0, and that restore if its record can be trusted.
-    pub(in crate::backup) async fn last_restore(
+    pub(crate) async fn last_restore(
         &self,
         cluster: &str,
     ) -> Result<(u32, Option<SharedRun>), BackupError> {
         let files = self.files(cluster).await?;
-        let numbers = files
-            .iter()
-            .filter_map(|file| file.location.filename()?.strip_suffix(".restore")?.parse().ok());
-        let Some(number) = numbers.max() else { return Ok((0, None)) };
-        let run: Run = match self.record(&run_path(cluster, number), &files).await {
+        let Some(&number) = numbers(&files).first() else { return Ok((0, None)) };
+        Ok((number, self.shared_run(cluster, number, &files).await?))
+    }
+
+    /// Returns the last restores that a quorum has finished, the newest first.
+    pub(super) async fn finished_restores(
+        &self,
+        cluster: &str,
+        files: &[ObjectMeta],
+    ) -> Result<Vec<Run>, BackupError> {
+        let mut finished = Vec::new();
+        for number in numbers(files).into_iter().take(REMEMBERED) {
+            match self.shared_run(cluster, number, files).await {
+                Ok(shared) => {
+                    finished.extend(shared.filter(SharedRun::has_quorum).map(|shared| shared.run));
+                }
+                Err(error) if error.is_retryable() => return Err(error),
+                Err(error) => ignore(&error),
+            }
+        }
+        Ok(finished)
+    }
+
+    async fn shared_run(
+        &self,
+        cluster: &str,
+        number: u32,
+        files: &[ObjectMeta],
+    ) -> Result<Option<SharedRun>, BackupError> {
+        let run: Run = match self.record(&run_path(cluster, number), files).await {
             Ok(Some(run)) => run,
-            Ok(None) => return Ok((number, None)),
+            Ok(None) => return Ok(None),
             Err(error @ (BackupError::Damaged { .. } | BackupError::Signature { .. })) => {
-                warn!(target: "hcp_etcd::unchecked", %error, "this record of a restore is unusable, and is ignored");
-                return Ok((number, None));
+                ignore(&error);
+                return Ok(None);
             }
             Err(error) => return Err(error),
         };
         let mut done = Vec::new();
         for (member, _) in &run.members {
             let path = mark_path(cluster, number, member);
-            if entry_of(&path, &files).is_some()
-                && self.record::<Timestamp>(&path, &files).await? == Some(run.began)
+            if entry_of(&path, files).is_some()
+                && self.record::<Timestamp>(&path, files).await? == Some(run.began)
             {
                 done.push(member.clone());
             }
         }
-        Ok((number, Some(SharedRun { run, done })))
+        Ok(Some(SharedRun { run, done }))
     }
 
     /// Warns if etcd was restored, and no backup was taken of the restored cluster. Old backups still
@@ -61,7 +89,7 @@ impl BackupStore {
             }
         };
         if done.len() == run.members.len()
-            && newest.is_none_or(|backup| backup.revision < raised_revision(0, run.began))
+            && newest.is_none_or(|backup| backup.revision < run.revision())
         {
             warn!(
                 target: "hcp_etcd::unchecked",
@@ -69,6 +97,23 @@ impl BackupStore {
                 run.began
             );
         }
+    }
+
+    /// Records a restore that one process has carried out for all members, which are still stopped.
+    #[cfg(feature = "kube")]
+    pub(crate) async fn record_restore(
+        &self,
+        cluster: &str,
+        run: &Run,
+        now: Timestamp,
+    ) -> Result<(), BackupError> {
+        let (last, shared) = self.last_restore(cluster).await?;
+        let number = last + u32::from(shared.is_none_or(|shared| shared.run.began != run.began));
+        self.begin_restore(cluster, number, &Run { stopped: Some(now), ..run.clone() }).await?;
+        for (member, _) in &run.members {
+            self.report_restored(cluster, number, member, run).await?;
+        }
+        Ok(())
     }
 
     /// Stores a run under this number, and returns the run of the host that was first.
@@ -93,6 +138,18 @@ impl BackupStore {
         self.signatures.check_writable()?;
         self.put_record(&mark_path(cluster, number, member), &run.began).await
     }
+}
+
+/// Returns the numbers of the restores, the highest first.
+fn numbers(files: &[ObjectMeta]) -> Vec<u32> {
+    let names = files.iter().filter_map(|file| file.location.filename()?.strip_suffix(".restore"));
+    let mut numbers: Vec<u32> = names.filter_map(|number| number.parse().ok()).collect();
+    numbers.sort_unstable_by(|a, b| b.cmp(a));
+    numbers
+}
+
+fn ignore(error: &BackupError) {
+    warn!(target: "hcp_etcd::unchecked", %error, "this record of a restore is unusable, and is ignored");
 }
 
 fn run_path(cluster: &str, number: u32) -> Path {

@@ -8,6 +8,7 @@ use object_store::path::Path;
 use object_store::{Error, ObjectMeta, ObjectStoreExt as _, PutPayload};
 use tracing::warn;
 
+use super::list::Found;
 use super::objects::entry_of;
 use super::{BackupStore, READERS};
 use crate::backup::formats::batch::Batch;
@@ -124,11 +125,35 @@ impl BackupStore {
 
     pub(in crate::backup) async fn coverage(&self, cluster: &str) -> Result<Coverage, BackupError> {
         // A backup that is taken meanwhile must not be missing for its new chain.
-        let mut coverage = self.chains(cluster).await?;
+        let chains = self.chains(cluster).await?;
         let found = self.find(cluster).await?;
+        self.signatures.notice(&found.files);
+        let coverage = self.coverage_of(cluster, chains, &found).await?;
+        found.into_listing().map(|_| coverage)
+    }
+
+    /// Adds the backups and the records to the result of [`chains`](Self::chains).
+    pub(super) async fn coverage_of(
+        &self,
+        cluster: &str,
+        mut coverage: Coverage,
+        found: &Found,
+    ) -> Result<Coverage, BackupError> {
         self.add_records(cluster, &mut coverage, &found.files).await?;
         coverage.acceptance = found.acceptance;
-        Ok(coverage.with_backups(found.into_listing()?.backups))
+        coverage.flawed.clone_from(&found.flawed);
+        Ok(coverage.with_backups(found.backups.clone()))
+    }
+
+    /// Does the same as [`chains`](Self::chains) for a job that may lack the permission to list them.
+    pub(super) async fn permitted_chains(&self, cluster: &str) -> Result<Coverage, BackupError> {
+        match self.chains(cluster).await {
+            Err(error) if error.is_forbidden() => {
+                warn!(target: "hcp_etcd::unchecked", cluster, %error, "not checked for recorded changes");
+                Ok(Coverage::default())
+            }
+            listed => listed,
+        }
     }
 
     async fn add_records(
@@ -137,6 +162,7 @@ impl BackupStore {
         coverage: &mut Coverage,
         files: &[ObjectMeta],
     ) -> Result<(), BackupError> {
+        coverage.restores = Box::pin(self.finished_restores(cluster, files)).await?;
         let path = LastProof::path(cluster);
         if entry_of(&path, files).is_some() {
             match self.record(&path, files).await {

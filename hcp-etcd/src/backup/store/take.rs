@@ -5,6 +5,8 @@ use tracing::warn;
 
 use crate::backup::formats::error::unusable_file;
 use crate::backup::formats::manifest::{PLAIN_FORMAT, Source, check_name, new_file};
+use crate::backup::history::placement::Past;
+use crate::backup::history::survey::Surveyed;
 use crate::backup::store::growing::Growing;
 use crate::backup::store::scratch::unnamed_file;
 use crate::backup::store::source::{compared, openshift_id, source};
@@ -15,6 +17,7 @@ use crate::snapshot::{SnapshotWriter, VerifiedSnapshot};
 use crate::topology::{ClusterId, MemberName};
 
 use super::BackupStore;
+use super::past::place;
 use super::upload::Sent;
 
 impl BackupStore {
@@ -66,7 +69,7 @@ impl BackupStore {
         self.check_writable().await?;
         // An etcd that does not answer gets its exact error from the comparison.
         let known_id = openshift_id(client).await.ok();
-        let past = match &known_id {
+        let mut past = match &known_id {
             Some(id) => Box::pin(self.past(cluster, id.as_deref())).await,
             None => None,
         };
@@ -79,12 +82,16 @@ impl BackupStore {
             }
         }
 
-        let openshift_id = match known_id {
-            Some(id) => id,
-            None => openshift_id(client).await?,
+        let openshift_id = if let Some(id) = known_id {
+            id
+        } else {
+            let id = openshift_id(client).await?;
+            past = Box::pin(self.past(cluster, id.as_deref())).await;
+            id
         };
         let file = new_file(slot);
-        let receive = |from| Box::pin(self.receive(client, from, cluster_id, cluster, &file));
+        let receive =
+            |from| Box::pin(self.receive(client, from, cluster_id, cluster, &file, past.as_ref()));
         let mut snapshot = receive(from).await;
         // A member can serve although a part of its file is damaged.
         if let Err(error @ BackupError::Snapshot(_)) = &snapshot
@@ -93,7 +100,7 @@ impl BackupStore {
             warn!(%error, %other, "a member sent no valid snapshot; trying another member");
             (from, snapshot) = (other, receive(other).await);
         }
-        let (snapshot, crc, sent) = snapshot?;
+        let (snapshot, crc, sent, surveyed) = snapshot?;
 
         let seen = observation.member(from);
         let hash = seen.and_then(|member| member.hash.clone()?.ok());
@@ -118,6 +125,8 @@ impl BackupStore {
             imported: None,
             folded: None,
             loss: None,
+            mass_deletion: None,
+            ancestry: None,
             source: Some(Box::new(Source {
                 quota: status.and_then(|status| status.db_size_quota),
                 hash,
@@ -125,12 +134,7 @@ impl BackupStore {
             encoded: None,
             attachment: None,
         };
-        if let Some(past) = past {
-            backup.loss = Box::pin(past.loss_before(&backup, client)).await.map(Box::new);
-        }
-        if let Some(loss) = &backup.loss {
-            warn!(cluster, "{loss}");
-        }
+        Box::pin(place(&mut backup, surveyed, past.as_ref(), client)).await;
         self.complete(backup, sent, crc, attachment).await
     }
 
@@ -142,17 +146,22 @@ impl BackupStore {
         id: ClusterId,
         cluster: &str,
         name: &str,
-    ) -> Result<(VerifiedSnapshot, u32, Sent), BackupError> {
+        past: Option<&Past>,
+    ) -> Result<(VerifiedSnapshot, u32, Sent, Surveyed), BackupError> {
         let file = unnamed_file(&self.scratch)?;
         let (content, end) = Growing::new(file.try_clone().map_err(unusable_file(&self.scratch))?);
+        let copy = file.try_clone().map_err(unusable_file(&self.scratch))?;
         let writer = SnapshotWriter::unnamed(file, &self.scratch);
         let receiving = async move {
-            let verified = client.snapshot_into(from, id, writer).await;
+            let (snapshot, crc) = client.snapshot_into(from, id, writer).await?;
             // An upload that has failed no longer listens.
-            verified.inspect(|_| end.send(()).unwrap_or_default())
+            end.send(()).unwrap_or_default();
+            let references = past.map(Past::references).unwrap_or_default();
+            let surveyed = self.survey(copy, name.into(), references).await?;
+            Ok::<_, BackupError>((snapshot, crc, surveyed))
         };
         let (received, sent) = tokio::join!(receiving, self.send_snapshot(cluster, name, content));
-        let (snapshot, crc) = received?;
-        Ok((snapshot, crc, sent?))
+        let (snapshot, crc, surveyed) = received?;
+        Ok((snapshot, crc, sent?, surveyed))
     }
 }

@@ -6,10 +6,12 @@ use jiff::Timestamp;
 use object_store::path::Path;
 
 use super::BackupStore;
+use super::fold::OldValues;
 use crate::backup::formats::batch::Arrived;
 use crate::backup::formats::chain::{Chain, SegmentFile};
 use crate::backup::formats::error::not_recorded;
 use crate::backup::history::coverage::{Coverage, Stretch};
+use crate::backup::history::head::Aim;
 use crate::backup::history::timeline::{self, Arrivals, Cause, Doubt};
 use crate::backup::{Backup, BackupError, Moment};
 
@@ -68,23 +70,23 @@ impl BackupStore {
         };
         let stretch = coverage.find(moment)?;
         self.check_no_rival(coverage, &stretch, moment).await?;
-        Ok(Target::new(coverage, &stretch, revision.unwrap_or(stretch.span.last_revision)))
-    }
-
-    /// Returns the end of the newest span, even if a backup is newer.
-    pub(super) async fn recorded_end<'a>(
-        &self,
-        coverage: &'a Coverage,
-    ) -> Result<Target<'a>, BackupError> {
-        let newest = coverage.stretches().into_iter().next();
-        let newest = newest.ok_or_else(|| coverage.no_span(Moment::Latest))?;
-        coverage.check_end(&newest)?;
-        self.check_no_rival(coverage, &newest, Moment::Latest).await?;
-        Ok(Target::new(coverage, &newest, newest.span.last_revision))
+        let mut revision = revision.unwrap_or(stretch.span.last_revision);
+        if moment == Moment::LastGood
+            && let Ok(Some(head)) = coverage.head(Aim::LAST_GOOD)
+        {
+            let (end, _) = Box::pin(
+                self.build(&Target::new(coverage, &stretch, revision), OldValues::Dropped),
+            )
+            .await?;
+            revision = coverage
+                .before_recorded_deletion(Aim::LAST_GOOD, &head, &end)
+                .map_or(revision, |good| good.revision);
+        }
+        Ok(Target::new(coverage, &stretch, revision))
     }
 
     /// Fails if the moment may mean another cluster that was recorded at the same time.
-    async fn check_no_rival(
+    pub(super) async fn check_no_rival(
         &self,
         coverage: &Coverage,
         own: &Stretch<'_>,

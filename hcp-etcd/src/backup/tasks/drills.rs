@@ -14,14 +14,14 @@ use tracing::{info, warn};
 #[cfg(feature = "metrics")]
 use super::metrics::TimeMetric;
 use crate::backup::formats::manifest::directory;
-use crate::backup::{Backup, BackupError, BackupStore, Folded, LocalFold, Schedule};
+use crate::backup::{Backup, BackupError, BackupStore, Chosen, DataChoice, Folded, Schedule};
 use crate::clock::{Clock as _, SystemClock};
 
 /// The longest pause after a failure, and while the store has no backup.
 const RETRY_INTERVAL: Duration = Duration::from_secs(60 * 60);
 
-/// Runs a [`drill`](BackupStore::drill) with the newest backup of one cluster, and one with a
-/// fold of its recording. The store keeps the result, so a new process drills at once only if a
+/// Runs a [`drill`](BackupStore::drill) with the newest backup of one cluster, and one with the
+/// data that a restore would choose. The store keeps the result, so a new process drills at once only if a
 /// drill is due, or the last one has failed.
 ///
 /// It needs `etcd` and `etcdutl`, and the private key if the snapshots are encrypted.
@@ -146,9 +146,9 @@ impl Drills {
         let listing = self.store.listing(&self.cluster).await?;
         let Some(newest) = listing.newest()? else { return Ok(None) };
         let drill = self.store.drill(newest).await?;
-        if !self.store.recorded(&self.cluster, &listing.backups).await?.spans.is_empty() {
-            let LocalFold { store, backup, .. } =
-                self.store.fold_recorded_end(&self.cluster).await?;
+        let Chosen { store, backup, .. } =
+            self.store.choose(&self.cluster, &DataChoice::default()).await?;
+        if backup.id() != newest.id() {
             for warning in backup.folded.as_deref().map(Folded::warnings).unwrap_or_default() {
                 warn!(cluster = self.cluster, "{warning}");
             }

@@ -1,21 +1,26 @@
 //! The parts that the restore on hosts and that of a `StatefulSet` share.
 
+mod data_dir;
 mod host;
-mod joining;
+mod host_run;
+pub(in crate::backup) mod joining;
+mod review;
 
 use std::path::PathBuf;
 
 use jiff::Timestamp;
-use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;
 
-pub use self::host::{HostOptions, HostRestore, HostRestored};
-pub(in crate::backup) use self::joining::SharedRun;
+pub use self::data_dir::HostOptions;
+pub use self::host::{HostRestore, HostRestored};
+pub(crate) use self::joining::RestoredData;
+pub(crate) use self::review::{Findings, Review};
 use crate::backup::formats::error::unusable_file;
-use crate::backup::formats::refusal::{RestoreRefusal, Survivor};
+use crate::backup::formats::refusal::RestoreRefusal;
+pub(crate) use crate::backup::formats::run::Run;
+use crate::backup::history::head::Aim;
 use crate::backup::{Backup, BackupError, BackupStore, Chosen, DataChoice, FoldRecipe, Scratch};
-use crate::snapshot::restore::token_of;
-use crate::snapshot::{RestoreError, Sha256Digest, VerifiedSnapshot, verify};
+use crate::snapshot::{RestoreError, VerifiedSnapshot, verify};
 use crate::topology::{EtcdUrl, MemberName};
 
 /// The data that a restore asks for, and a person's decisions.
@@ -26,22 +31,11 @@ pub struct RestoreRequest {
     pub cluster: String,
     /// The data. Default: the newest in the store.
     pub data: DataChoice,
-    /// Begins a new restore, although another one is unfinished or has just ended.
+    /// Begins a new restore, although another one is unfinished or has just ended. With `last-good`, it
+    /// goes back behind a restore of the last day that has chosen too old data.
     pub anew: bool,
     /// Goes on although a member has newer data. They stay on its disk.
     pub ignore_survivor: bool,
-}
-
-/// The decisions of a restore, which each later process must repeat. Both journals store this.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Run {
-    pub(crate) began: Timestamp,
-    /// The text of the [`DataChoice`]. `latest` means other data by now.
-    pub(crate) asked: String,
-    backup: String,
-    recipe: Option<FoldRecipe>,
-    sha256: Sha256Digest,
-    pub(crate) members: Vec<(MemberName, EtcdUrl)>,
 }
 
 /// The verified snapshot of a restore, in a file of this machine.
@@ -72,19 +66,18 @@ impl RestoreRequest {
         self
     }
 
+    /// Returns `None` if the request names its data. `held` is the state of the last restore on a member.
+    pub(in crate::backup) fn aim(&self, held: RestoredData) -> Option<Aim> {
+        let DataChoice::At(moment) = self.data else { return None };
+        let aim = Aim::of(moment)?;
+        let revokes = held == RestoredData::Unused
+            || self.anew && (aim.last_good || held == RestoredData::Served);
+        Some(Aim { revokes, ..aim })
+    }
+
     /// A person who names an earlier state knows that later writes are lost.
-    pub(crate) fn check_survivor(
-        &self,
-        survivor: Option<&Survivor>,
-        backup: &Backup,
-    ) -> Result<(), RestoreRefusal> {
-        match survivor.filter(|_| self.data.wants_newest() && !self.ignore_survivor) {
-            Some(survivor) => Err(RestoreRefusal::Survivor {
-                survivor: survivor.clone(),
-                revision: backup.revision,
-            }),
-            None => Ok(()),
-        }
+    pub(crate) const fn minds_survivors(&self) -> bool {
+        self.data.wants_newest() && !self.ignore_survivor
     }
 }
 
@@ -99,30 +92,12 @@ impl Run {
         Self {
             // The id of a run has milliseconds.
             began: Timestamp::from_millisecond(began.as_millisecond()).unwrap_or(began),
+            stopped: None,
             asked: request.data.to_string(),
             backup: source.backup.id().to_owned(),
             recipe: source.recipe.clone(),
             sha256: source.snapshot.sha256,
             members,
-        }
-    }
-
-    /// Returns the token of the new cluster.
-    pub(crate) fn token(&self) -> String {
-        token_of(&self.began, &self.sha256)
-    }
-
-    /// Returns the value of etcd's `--initial-cluster`.
-    pub(crate) fn initial_cluster(&self) -> String {
-        let members = self.members.iter().map(|(name, url)| format!("{name}={url}"));
-        members.collect::<Vec<_>>().join(",")
-    }
-
-    pub(crate) fn other_request(&self) -> RestoreRefusal {
-        RestoreRefusal::OtherRestore {
-            began: self.began,
-            data: self.asked.clone(),
-            members: self.initial_cluster(),
         }
     }
 }
@@ -133,10 +108,14 @@ impl Source {
         store: &BackupStore,
         request: &RestoreRequest,
         earlier: Option<&Run>,
+        held: RestoredData,
     ) -> Result<Self, BackupError> {
         let cluster = &request.cluster;
-        let Chosen { store, backup, recipe } = match earlier {
-            None => Box::pin(store.choose(cluster, &request.data)).await?,
+        let Chosen { store, backup, recipe, .. } = match earlier {
+            None => match request.aim(held) {
+                Some(aim) => Box::pin(store.choose_newest(cluster, aim)).await?,
+                None => Box::pin(store.choose(cluster, &request.data)).await?,
+            },
             Some(Run { recipe: Some(recipe), .. }) => {
                 store.fold_again(cluster, recipe).await?.into()
             }

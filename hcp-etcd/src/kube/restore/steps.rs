@@ -10,12 +10,13 @@ use kube::api::{Api, DeleteParams, Patch, PatchParams, PostParams, Preconditions
 use serde_json::json;
 use tokio::fs::File;
 use tokio::io::{AsyncReadExt as _, sink};
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::helper::{self, Helper};
 use super::journal::{Journal, RestorePhase};
 use super::{SetRestore, SetRestoreError, SetRestored, pods};
 use crate::backup::RestoreRefusal;
+use crate::clock::{Clock as _, SystemClock};
 use crate::diagnosis::Diagnosis;
 use crate::kube::discovery::answer;
 use crate::kube::shell::{PodShell, ShellError};
@@ -28,6 +29,7 @@ const HOLD: &str = "etcd.hcp/restore-v1";
 const HANDS_OFF: &str = "a restore is under way";
 /// The time limit of a wait, beyond the time for reading the database.
 const PATIENCE: Duration = Duration::from_secs(5 * 60);
+const RECORD_TIMEOUT: Duration = Duration::from_secs(10);
 const POLL: Duration = Duration::from_millis(500);
 const PIECE: u64 = 1 << 20;
 
@@ -78,7 +80,8 @@ impl SetRestore {
         progress: &mut (impl FnMut(RestorePhase) + Send),
     ) -> Result<SetRestored, SetRestoreError> {
         set_hands_off(&self.etcd, true).await?;
-        if self.journal.phase < RestorePhase::Start {
+        let is_repeated = self.journal.phase == RestorePhase::Start;
+        if !is_repeated {
             progress(RestorePhase::Prepare);
             // A volume that only one pod may mount is prepared after the stop.
             if !self.has_exclusive_volumes()? {
@@ -95,6 +98,7 @@ impl SetRestore {
                     .await;
                 swapped.map_err(|source| SetRestoreError::Script { pod, source })?;
             }
+            Box::pin(self.record()).await;
         }
         self.enter(RestorePhase::Start, progress).await?;
         Box::pin(release(&self.etcd, &self.journal)).await?;
@@ -106,7 +110,23 @@ impl SetRestore {
         Box::pin(executor.accept_cluster()).await.map_err(logbook_error)?;
         set_hands_off(&self.etcd, false).await?;
         Journal::delete(&self.etcd).await?;
-        Ok(SetRestored { revision: self.journal.revision, diagnosis })
+        Ok(SetRestored { revision: self.journal.revision, diagnosis, is_repeated })
+    }
+
+    /// Tells the store where the new branch comes from. A full or read-only store must not keep etcd down.
+    async fn record(&self) {
+        let backup = &self.source.backup;
+        if backup.is_local_file() {
+            return;
+        }
+        let recording =
+            self.store.record_restore(&backup.cluster, &self.journal.run, SystemClock.now());
+        let problem = match timeout(RECORD_TIMEOUT, recording).await {
+            Ok(Ok(())) => return,
+            Ok(Err(error)) => error.to_string(),
+            Err(elapsed) => elapsed.to_string(),
+        };
+        tracing::warn!(target: "hcp_etcd::unchecked", problem, "the store does not know of this restore until the next backup; take one soon");
     }
 
     async fn enter(
@@ -297,6 +317,17 @@ async fn set_hands_off(etcd: &HostedEtcd, is_wanted: bool) -> Result<(), SetRest
 
 fn logbook_error(error: impl Into<RecoveryError>) -> SetRestoreError {
     SetRestoreError::Logbook(Box::new(error.into()))
+}
+
+/// Returns `true` if this restore keeps a member stopped.
+pub(super) async fn holds_a_pod(etcd: &HostedEtcd, journal: &Journal) -> Result<bool, KubeError> {
+    for (member, _) in &journal.run.members {
+        let pod = get(&pods(etcd), member.as_str()).await?;
+        if pod.is_some_and(|pod| is_held(&pod) && pod.metadata.deletion_timestamp.is_some()) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 fn is_held(pod: &Pod) -> bool {

@@ -8,7 +8,9 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use hcp_testkit::EtcdAssets;
 
 use super::super::{Comparison, compare, latest_revision};
+use super::checks::left_out;
 use super::*;
+use crate::snapshot::SnapshotMember;
 
 /// The variable that tells the killed process where to restore.
 const DIRECTORY: &str = "HCP_RESTORE_DIRECTORY";

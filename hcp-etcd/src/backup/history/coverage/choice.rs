@@ -7,59 +7,87 @@ use jiff::Timestamp;
 use super::{Coverage, Stretch};
 use crate::backup::formats::chain::{Chain, ChainId};
 use crate::backup::formats::error::not_recorded;
+use crate::backup::history::head::{Aim, Head};
 use crate::backup::history::timeline::{Cause, Doubt};
-use crate::backup::{Backup, BackupError, Loss, Moment, Span, Unusable};
+use crate::backup::{BackupError, Moment, Span, Unusable};
 
 impl Coverage {
-    /// Returns the span that has a moment.
-    pub(in crate::backup) fn find(&self, moment: Moment) -> Result<Stretch<'_>, BackupError> {
-        let found = self.find_stretch(moment);
-        let is_good = found.as_ref().is_ok_and(|found| found.base.open_loss().is_none());
-        match self.open_loss().filter(|_| moment == Moment::Latest && !is_good) {
-            Some(loss) => Err(not_recorded(loss.to_string(), None)),
-            None => found,
+    /// Returns the data of a restore, or `None` if the store has no backup. Fails if a file that cannot be
+    /// used may have later data.
+    pub(in crate::backup) fn choose(&self, aim: Aim) -> Result<Option<Head<'_>>, BackupError> {
+        let head = self.head(aim);
+        // The person who has imported a file has stated its time.
+        let import = self.backups.first().filter(|first| {
+            first.imported.is_some()
+                && head.as_ref().ok().and_then(Option::as_ref).is_none_or(|head| {
+                    head.time() < first.time
+                        && self.restores.first().is_none_or(|run| run.time() < first.time)
+                })
+        });
+        let head = import.map_or(head, |import| Ok(Some(Head::at(import))));
+        let newest = match &head {
+            Ok(Some(head)) if head.backup.imported.is_none() && self.restores.is_empty() => {
+                Some(head.backup)
+            }
+            _ => self.backups.first(),
+        };
+        if let Some(entry) =
+            self.flawed.iter().find(|entry| newest.is_none_or(|it| entry.may_be_newer_than(it)))
+        {
+            return Err(BackupError::NewestInDoubt(Box::new(entry.clone())));
         }
+        let head = head.map_err(|loss| BackupError::DataLost(Box::new(loss.clone())))?;
+        head.iter().try_for_each(|head| self.check_end(head))?;
+        Ok(head)
     }
 
-    fn find_stretch(&self, moment: Moment) -> Result<Stretch<'_>, BackupError> {
-        let has = |stretch: &Stretch<'_>| match moment {
-            Moment::Latest | Moment::LastGood => true,
-            Moment::Time(time) => has_time(&stretch.span, time),
-            Moment::Revision(revision) => stretch.has_revision(revision),
-        };
-
-        let found = self.stretches().into_iter().find(has).ok_or_else(|| self.no_span(moment))?;
-        let lost_step = self.unknown.iter().find(|file| matches!(file, Unusable::Unreadable(_)));
-        match (moment, lost_step) {
-            (Moment::Time(_), None) => {}
-            (Moment::Time(_), Some(file)) => return Err(not_recorded(file.to_string(), None)),
-            (Moment::Revision(_), _) => self.check_no_loss(&found)?,
-            (Moment::Latest | Moment::LastGood, _) => {
-                self.check_end(&found)?;
-                self.check_no_newer_backup(&found)?;
-                self.check_no_loss(&found)?;
+    /// Returns the span that has a moment. For `latest` and `last-good`, the span ends with that moment.
+    pub(in crate::backup) fn find(&self, moment: Moment) -> Result<Stretch<'_>, BackupError> {
+        let mut stretches = self.stretches().into_iter();
+        match moment {
+            Moment::Latest => self.find_head(moment, Aim::LATEST),
+            Moment::LastGood => self.find_head(moment, Aim::LAST_GOOD),
+            Moment::Time(time) => {
+                let found = stretches
+                    .find(|it| has_time(&it.span, time))
+                    .ok_or_else(|| self.no_span(moment))?;
+                let lost_step =
+                    self.unknown.iter().find(|file| matches!(file, Unusable::Unreadable(_)));
+                lost_step.map_or(Ok(found), |file| Err(not_recorded(file.to_string(), None)))
+            }
+            Moment::Revision(revision) => {
+                let found = stretches
+                    .find(|it| it.has_revision(revision))
+                    .ok_or_else(|| self.no_span(moment))?;
+                self.check_no_loss(&found).map(|()| found)
             }
         }
+    }
+
+    fn find_head(&self, moment: Moment, aim: Aim) -> Result<Stretch<'_>, BackupError> {
+        let head = self.head(aim).map_err(|loss| {
+            not_recorded(
+                format!("{loss}; the newest backup lacks them"),
+                loss.is_recorded.then_some(loss.revision),
+            )
+        })?;
+        let stretches = self.stretches();
+        let head = head.filter(|_| !stretches.is_empty()).ok_or_else(|| self.no_span(moment))?;
+        self.check_end(&head)?;
+        // A quiet etcd has the same state in a backup and at the end of its recording.
+        let has_same_state = |stretch: &Stretch<'_>| {
+            stretch.has_revision(head.revision)
+                && stretch.chain.id.owner == ChainId::of(head.backup).owner
+                && stretch.base.time <= head.backup.time
+                && head.backup.cause_since(stretch.base).is_none()
+        };
+        let found = head.stretch.clone().or_else(|| stretches.into_iter().find(has_same_state));
+        let mut found = found.ok_or_else(|| {
+ let id = head.backup.id();
+ not_recorded(format!("the backup {id} is newer than all that is recorded; choose that backup by its id"), None)
+})?;
+        found.span.last_revision = head.revision;
         Ok(found)
-    }
-
-    fn open_loss(&self) -> Option<&Loss> {
-        self.taken().next()?.open_loss()
-    }
-
-    /// Leaves out everything from after the loss, if the moment asks for that.
-    pub(in crate::backup) fn for_moment(mut self, moment: Moment) -> Self {
-        if moment == Moment::LastGood
-            && let Some(loss) = self.open_loss().cloned()
-        {
-            let is_later =
-                |backup: &Backup| backup.time > loss.time && backup.open_loss().is_some();
-            let first =
-                self.taken().filter(|it| is_later(it)).map(|it| ChainId::of(it).began).min();
-            self.chains.retain(|chain| first.is_none_or(|first| chain.id.began < first));
-            self.backups.retain(|backup| !is_later(backup));
-        }
-        self
     }
 
     /// Returns the doubt about a time that needs no look into the segments.
@@ -96,46 +124,25 @@ impl Coverage {
     }
 
     /// Fails if files that cannot be used may have later revisions.
-    pub(in crate::backup) fn check_end(&self, found: &Stretch<'_>) -> Result<(), BackupError> {
-        let end = found.span.last_revision;
-        let is_later =
-            |chain: &&Chain| chain.until() > Some(found.span.until) && !self.is_superseded(chain);
-        let problem = if found.span.breaks_off {
+    fn check_end(&self, head: &Head<'_>) -> Result<(), BackupError> {
+        let end = head.revision;
+        let is_later = |chain: &&Chain| {
+            chain.until() > Some(head.time()) && !self.is_superseded(chain) && !head.is_earlier
+        };
+        let breaks_off = head
+            .stretch
+            .as_ref()
+            .is_some_and(|it| it.span.breaks_off && it.span.last_revision == end);
+        let problem = if breaks_off {
             format!("the segment with revision {} is missing", end + 1)
         } else if let Some(file) = self.unknown.first() {
             file.to_string()
         } else if let Some(chain) = self.orphans().find(is_later) {
-            Unusable::NoBackup(chain.id.directory(&found.base.cluster).to_string()).to_string()
+            Unusable::NoBackup(chain.id.directory(&head.backup.cluster).to_string()).to_string()
         } else {
             return Ok(());
         };
         Err(not_recorded(problem, Some(end)))
-    }
-
-    fn check_no_newer_backup(&self, found: &Stretch<'_>) -> Result<(), BackupError> {
-        let Span { until, last_revision: end, .. } = found.span;
-        let is_newer = |backup: &&Backup| {
-            self.stepped_order(backup, found.chain).map_or(backup.time > until, Ordering::is_gt)
-                && (backup.revision != end || ChainId::of(backup).owner != found.chain.id.owner)
-        };
-        let is_misdated =
-            |backup: &&Backup| self.steps.iter().any(|step| step.follows_backup(backup));
-        let Some(newer) = self.taken().filter(is_newer).min_by_key(is_misdated) else {
-            return Ok(());
-        };
-        let id = newer.id();
-        Err(if newer.cluster_id == found.base.cluster_id && newer.revision < end {
-            let problem =
-                format!("etcd has lost data after {until:.3}, and the backup {id} lacks them");
-            not_recorded(problem, Some(end))
-        } else {
-            not_recorded(
-                format!(
-                    "the backup {id} is newer than all that is recorded; choose that backup by its id"
-                ),
-                None,
-            )
-        })
     }
 
     /// After a loss, one revision stands for two states, and the newest may be an empty etcd.
@@ -146,12 +153,14 @@ impl Coverage {
             let is_earlier = self.has_step_between(other.chain, chain)
                 || other.span.until < base.time && !self.has_step_between(chain, other.chain);
             is_earlier
+                && other.base.open_loss().is_none()
                 && !is_accepted(other.span.until)
                 && other.base.cluster_id == base.cluster_id
                 && other.span.last_revision > base.revision
         });
         let fuller_backup = self.taken().find(|other| {
             self.stepped_order(other, chain).map_or(other.time < base.time, Ordering::is_lt)
+                && other.open_loss().is_none()
                 && !is_accepted(other.time)
                 && other.cluster_id == base.cluster_id
                 && other.revision > base.revision

@@ -13,13 +13,19 @@ type Files<'a> = &'a [(u64, u64, i64)];
 
 /// Returns backups at these seconds and revisions, and chains that begin at one of them.
 fn store(backups: &[(i64, u64)], chains: &[(usize, Files<'_>)]) -> Coverage {
-    let taken = |&(second, revision)| Backup { time: at(second), revision, ..backup(0, 1, true) };
+    let taken = |&(second, revision)| Backup {
+        time: at(second),
+        revision,
+        file: format!("{second}.db"),
+        ..backup(0, 1, true)
+    };
     let backups: Vec<_> = backups.iter().map(taken).collect();
     let file = |(first, last, until)| SegmentFile { first, last, until: at(until), size: 1 };
     let chain = |&(base, files): &(usize, Files<'_>)| {
         Chain::new(ChainId::of(&backups[base]), files.iter().copied().map(file).collect())
     };
-    Coverage { chains: chains.iter().map(chain).collect(), backups, ..Coverage::default() }
+    let chains = chains.iter().map(chain).collect();
+    Coverage { chains, ..Coverage::default() }.with_backups(backups.into_iter().rev().collect())
 }
 
 fn answer(coverage: &Coverage, moment: Moment) -> String {
@@ -96,7 +102,7 @@ fn only_files_of_the_same_finished_ten_minutes_without_a_gap_are_merged() {
 #[test]
 fn latest_is_refused_if_newer_segments_have_lost_their_backup() {
     let mut coverage = store(&[(0, 10), (60, 25)], &[(0, &[(11, 20, 5)]), (1, &[(26, 30, 65)])]);
-    coverage.backups.pop();
+    coverage.backups.remove(0);
     assert!(answer(&coverage, Moment::Latest).contains("without a usable backup"));
     assert!(!coverage.recorded("clusters/prod").is_whole());
     assert_eq!(answer(&coverage, Moment::Revision(20)), "10 to 20");

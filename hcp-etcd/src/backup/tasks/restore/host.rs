@@ -1,41 +1,22 @@
 //! [`HostRestore`]: restores the member on this host, in agreement with the other hosts.
 
 use std::fmt;
-use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-use jiff::Timestamp;
 use serde::Serialize;
-use tokio::task::spawn_blocking;
 
-use super::joining::{Facts, SharedRun, is_under_way};
-use super::{RestoreRefusal, RestoreRequest, Run, Source, Survivor};
-use crate::backup::formats::error::unusable_file;
-use crate::backup::{Backup, BackupError, BackupStore, ImportOptions};
-use crate::clock::{Clock as _, SystemClock};
-use crate::snapshot::restore::{answers, check_etcdutl, ids, restored_by};
+use super::data_dir::HostOptions;
+use super::host_run::{first_running, id_of, joins, new_run};
+use super::{Findings, RestoreRequest, RestoredData, Review, Run, Source};
+use crate::backup::formats::run::SharedRun;
+use crate::backup::{
+    Backup, BackupError, BackupStore, DataWarning, ImportOptions, RestoreRefusal, Survivor,
+};
+use crate::snapshot::restore::check;
 use crate::snapshot::{
-    RestoreError, RestoreMember, RestoreOptions, VerifiedSnapshot, latest_revision,
-    raised_revision, restore_with,
+    RestoreMember, RestoreOptions, latest_revision, raised_revision, restore_with,
 };
 use crate::topology::{EtcdUrl, MemberName};
-
-/// The member on this host.
-#[non_exhaustive]
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct HostOptions {
-    /// The member's name (`etcd --name`).
-    pub member: MemberName,
-    /// Its data directory (`etcd --data-dir`).
-    pub data_dir: PathBuf,
-    /// All members with their peer URLs. If it is empty, they are those in the backup.
-    pub members: Vec<(MemberName, EtcdUrl)>,
-    /// The user id and the group id with which etcd runs. `None` takes those of the old data.
-    pub owner: Option<(u32, u32)>,
-    /// The [`run`](HostRestored::run) of the first host. It is only needed if the hosts share no
-    /// store that they can write.
-    pub run: Option<String>,
-}
 
 /// The plan for one host. `Display` shows it. It needs `etcdutl`.
 ///
@@ -68,7 +49,11 @@ pub struct HostRestore {
     #[serde(skip)]
     number: Option<u32>,
     owner: (u32, u32),
-    survivor: Option<Survivor>,
+    #[serde(flatten)]
+    findings: Findings,
+    has_old_data: bool,
+    #[serde(skip)]
+    held: RestoredData,
     is_restored: bool,
 }
 
@@ -84,33 +69,14 @@ pub struct HostRestored {
     pub revision: u64,
     /// `true` if the member had these data already, and nothing was changed.
     pub is_repeated: bool,
+    /// `true` if etcd runs on these data already, and clients may have changed them.
+    pub is_serving: bool,
     /// The old data. Delete them when the cluster serves.
     pub old_data: Vec<PathBuf>,
     /// The members that are not known to be restored. Start etcd when a host reports none.
     pub missing: Vec<MemberName>,
     /// The reason why the other hosts cannot learn of this restore through the store.
     pub unshared: Option<String>,
-}
-
-impl HostOptions {
-    /// Creates the options of the member with this name.
-    #[must_use]
-    pub fn new(member: MemberName, data_dir: impl Into<PathBuf>) -> Self {
-        Self { member, data_dir: data_dir.into(), members: Vec::new(), owner: None, run: None }
-    }
-
-    fn database(&self) -> PathBuf {
-        self.data_dir.join("member/snap/db")
-    }
-
-    /// A directory of root says nothing: it may be new, or the top of a volume.
-    fn find_owner(&self) -> Result<(u32, u32), RestoreRefusal> {
-        let of = |path: &Path| fs::metadata(path).ok().map(|found| ids(&found));
-        let around = || of(&self.data_dir).or_else(|| of(self.data_dir.parent()?));
-        let found = self.owner.or_else(|| of(&self.data_dir.join("member")));
-        let found = found.or_else(|| around().filter(|(user, _)| *user != 0));
-        found.ok_or_else(|| RestoreRefusal::UnknownOwner { data_dir: self.data_dir.clone() })
-    }
 }
 
 impl HostRestore {
@@ -124,16 +90,35 @@ impl HostRestore {
         mut host: HostOptions,
     ) -> Result<Self, BackupError> {
         host.members.sort();
-        let (last, joined) = match host.run {
-            Some(_) => (None, None),
-            None => Box::pin(find_run(store, &request, &host)).await?,
+        host.check_level()?;
+        let options = host.clone();
+        let own = store.blocking(move || Ok(options.own_restore())).await?;
+        let held_of = |run: &Run| {
+            own.as_ref()
+                .filter(|own| own.token == run.token())
+                .map_or(RestoredData::Absent, |own| own.data)
         };
-        let source = Box::pin(Source::open(store, &request, joined.as_ref())).await?;
+        let (last_number, last) = match host.run {
+            Some(_) => (0, None),
+            None => store.last_restore(&request.cluster).await?,
+        };
+        let held = last.as_ref().map_or(RestoredData::Absent, |last| held_of(&last.run));
+        let joined = match last {
+            Some(last) if Box::pin(joins(&last, store, &request, &host, held)).await? => {
+                Some(last.run)
+            }
+            _ => None,
+        };
+        let source = Box::pin(Source::open(store, &request, joined.as_ref(), held)).await?;
         let is_joining = joined.is_some() || host.run.is_some();
-        let number = last
-            .filter(|_| !source.backup.is_local_file())
-            .map(|last| last + u32::from(joined.is_none()));
-        let run = joined.map_or_else(|| new_run(&request, &host, &source), Ok)?;
+        let is_shared = host.run.is_none() && !source.backup.is_local_file();
+        let number = is_shared.then(|| last_number + u32::from(joined.is_none()));
+        // The record in the store has decided whether its own restore is over.
+        let unrecorded = own.as_ref().filter(|_| held == RestoredData::Absent);
+        let run = match joined {
+            Some(run) => run,
+            None => new_run(&request, &host, &source, unrecorded).await?,
+        };
         if run.members.iter().all(|(name, _)| *name != host.member) {
             return Err(RestoreRefusal::UnknownMember {
                 member: host.member,
@@ -141,28 +126,62 @@ impl HostRestore {
             }
             .into());
         }
-        let is_restored = restored_by(&host.data_dir) == Some(run.token());
-        let mut survivor = None;
-        if !is_restored {
-            // A majority may have started before the last host joins.
-            let stopped =
-                run.members.iter().filter(|(name, _)| !is_joining || *name == host.member);
-            if let Some(member) = first_running(stopped.cloned().collect()).await {
-                return Err(RestoreRefusal::Running { member }.into());
-            }
-            check_etcdutl(&store.programs.join("etcdutl"), &source.snapshot)?;
-            let database = host.database();
-            let revision =
-                spawn_blocking(move || latest_revision(&database).ok()).await.ok().flatten();
-            let newer = revision.filter(|revision| *revision > source.backup.revision.max(1));
-            survivor = newer.map(|revision| Survivor { member: host.member.clone(), revision });
+        let is_restored = held_of(&run) != RestoredData::Absent;
+        // A majority may have started before the last host joins.
+        let must_be_stopped =
+            |name: &MemberName| !is_restored && (!is_joining || *name == host.member);
+        if let Some(member) = first_running(&run, must_be_stopped).await {
+            return Err(RestoreRefusal::Running { member }.into());
         }
-        request.check_survivor(survivor.as_ref(), &source.backup)?;
-        let (store, owner) = (store.clone(), host.find_owner()?);
-        Ok(Self { store, request, host, source, run, number, owner, survivor, is_restored })
+        let mut review = Box::pin(Review::new(store, &request, &source, held)).await?;
+        let database = host.database();
+        let has_old_data = database.exists();
+        if !is_restored {
+            review.check_imports().await?;
+        }
+        if !is_restored && has_old_data {
+            let file = database.clone();
+            match store.blocking(move || Ok(latest_revision(&file))).await? {
+                Ok(revision) => {
+                    review
+                        .check_member(
+                            Survivor { member: host.member.clone(), revision },
+                            Some(&database),
+                        )
+                        .await?;
+                }
+                Err(error) => review.not_compared(host.member.as_str(), &error),
+            }
+        }
+        let plan = Self {
+            store: store.clone(),
+            findings: review.findings,
+            owner: host.find_owner()?,
+            held: held_of(&run),
+            request,
+            host,
+            source,
+            run,
+            number,
+            has_old_data,
+            is_restored,
+        };
+        if !is_restored {
+            let (members, options) = plan.arguments();
+            let snapshot = plan.source.snapshot.clone();
+            store.blocking(move || Ok(check(&snapshot, &members, &options)?)).await?;
+        }
+        Ok(plan)
     }
 
-    /// Makes a backup of the data of this host's member, which must be stopped.
+    /// Returns what the data of this plan leave out, or cannot prove.
+    #[must_use]
+    pub fn warnings(&self) -> &[DataWarning] {
+        &self.findings.warnings
+    }
+
+    /// Makes a backup of the data of this host's member, which must be stopped. If the other backups are
+    /// encrypted and the store has no recipients, the backup is encrypted to the store's identities.
     ///
     /// # Errors
     /// The errors of [`BackupStore::import`].
@@ -173,7 +192,7 @@ impl HostRestore {
     ) -> Result<Backup, BackupError> {
         let options =
             ImportOptions { member: Some(host.member.clone()), ..ImportOptions::default() };
-        store.import(cluster, &host.database(), &options).await
+        store.import_survivor(cluster, &host.database(), &options).await
     }
 
     /// Returns `true` if the member has the data of this restore already.
@@ -209,6 +228,7 @@ impl HostRestore {
             run: id_of(run),
             revision: raised_revision(self.source.snapshot.revision, run.began),
             is_repeated: self.is_restored,
+            is_serving: matches!(self.held, RestoredData::Served | RestoredData::Changed),
             old_data,
             missing: shared.missing(),
             unshared,
@@ -240,6 +260,12 @@ impl HostRestore {
     }
 
     async fn replace_data(&self) -> Result<Vec<PathBuf>, BackupError> {
+        let (members, options) = self.arguments();
+        let file = self.source.snapshot.path.clone();
+        self.store.blocking(move || Ok(restore_with(&file, &members, &options)?.old_data)).await
+    }
+
+    fn arguments(&self) -> (Vec<RestoreMember>, RestoreOptions) {
         let Self { host, source, run, .. } = self;
         let member = |(name, peer_url): &(MemberName, EtcdUrl)| RestoreMember {
             name: name.clone(),
@@ -252,84 +278,12 @@ impl HostRestore {
             only: Some(host.member.clone()),
             began: Some(run.began),
             owner: host.owner,
+            wal_dir: host.wal_dir.clone(),
+            others_are_gone: host.others_are_gone,
             process_group: source.scratch.process_group(),
         };
-        let file = source.snapshot.path.clone();
-        let restored = spawn_blocking(move || restore_with(&file, &members, &options)).await;
-        Ok(restored.map_err(|panic| unusable_file(&host.data_dir)(panic.into()))??.old_data)
+        (members, options)
     }
-}
-
-/// Returns the number of the last restore in the store, and that restore if this host joins it.
-async fn find_run(
-    store: &BackupStore,
-    request: &RestoreRequest,
-    host: &HostOptions,
-) -> Result<(Option<u32>, Option<Run>), BackupError> {
-    let (number, last) = store.last_restore(&request.cluster).await?;
-    let Some(last) = last else { return Ok((Some(number), None)) };
-    let run = &last.run;
-    let newest = store.newest_taken(&request.cluster, None).await?;
-    let others = run.members.iter().filter(|(name, _)| *name != host.member);
-    let facts = Facts {
-        is_same_request: run.asked == request.data.to_string()
-            && (host.members.is_empty() || host.members == run.members),
-        anew: request.anew,
-        has_its_data: restored_by(&host.data_dir) == Some(run.token()),
-        is_backed_up: newest.is_some_and(|backup| backup.revision >= raised_revision(0, run.began)),
-        others_run: first_running(others.cloned().collect()).await.is_some(),
-    };
-    let is_joined = last.is_joined_by(&host.member, facts, SystemClock.now())?;
-    Ok((Some(number), is_joined.then_some(last.run)))
-}
-
-/// Returns the run that the caller names, the one that an earlier process has made on this host, or a new one.
-fn new_run(
-    request: &RestoreRequest,
-    host: &HostOptions,
-    source: &Source,
-) -> Result<Run, BackupError> {
-    let members =
-        if host.members.is_empty() { members_in(&source.snapshot)? } else { host.members.clone() };
-    let run = |began| Run::new(request, source, members.clone(), began);
-    if let Some(id) = &host.run {
-        let began = id
-            .split('-')
-            .next()
-            .and_then(|number| Timestamp::from_millisecond(number.parse().ok()?).ok());
-        let named = began.map(run).filter(|named| id_of(named) == *id);
-        return Ok(named.ok_or_else(|| RestoreRefusal::OtherRun { run: id.clone() })?);
-    }
-    let now = SystemClock.now();
-    let own = restored_by(&host.data_dir).filter(|_| !request.anew).and_then(|token| {
-        let earlier = run(token.rsplit_once('-')?.0.parse().ok()?);
-        (earlier.token() == token && is_under_way(earlier.began, now)).then_some(earlier)
-    });
-    Ok(own.unwrap_or_else(|| run(now)))
-}
-
-/// A member that has never started has no name, and is left out.
-fn members_in(snapshot: &VerifiedSnapshot) -> Result<Vec<(MemberName, EtcdUrl)>, RestoreError> {
-    let started = snapshot.members.iter().filter(|member| !member.name.is_empty());
-    started
-        .map(|member| {
-            Ok((
-                MemberName::new(&member.name)?,
-                member.peer_urls.first().map_or("", String::as_str).parse()?,
-            ))
-        })
-        .collect()
-}
-
-/// Returns the start of a run, and a checksum of all else that decides the new cluster.
-fn id_of(run: &Run) -> String {
-    let sum = crc32c::crc32c(format!("{} {}", run.token(), run.initial_cluster()).as_bytes());
-    format!("{}-{sum:08x}", run.began.as_millisecond())
-}
-
-async fn first_running(members: Vec<(MemberName, EtcdUrl)>) -> Option<MemberName> {
-    let running = spawn_blocking(|| members.into_iter().find(|(_, url)| answers(url)));
-    running.await.ok().flatten().map(|(name, _)| name)
 }
 
 impl fmt::Display for HostRestore {
@@ -343,8 +297,24 @@ impl fmt::Display for HostRestore {
         )?;
         writeln!(f, "data: {}", source.backup)?;
         writeln!(f, "members: {}", run.initial_cluster())?;
-        self.survivor.iter().try_for_each(|survivor| writeln!(f, "warning: {survivor}"))?;
-        f.write_str("All later writes are lost. The old data stay in the data directory.")
+        if self.is_restored {
+            return f.write_str(
+                "This member has the data of this restore already, so nothing is loaded.",
+            );
+        }
+        self.findings.fmt(f)?;
+        for learner in source.snapshot.members.iter().filter(|member| member.is_learner) {
+            if host.members.is_empty()
+                && run.members.iter().any(|(name, _)| name.as_str() == learner.name)
+            {
+                writeln!(
+                    f,
+                    "warning: {} is a learner in these data, and becomes a voter; to leave a member out, list the other members with their peer URLs",
+                    learner.name
+                )?;
+            }
+        }
+        f.write_str(if self.has_old_data { "All later writes are lost. The old data stay in the data directory." } else { "All later writes are lost. No old data were found: make sure that etcd uses this data directory, and has no --wal-dir that you have not named." })
     }
 }
 
@@ -356,8 +326,9 @@ impl fmt::Display for HostRestored {
         self.old_data.iter().try_for_each(|path| write!(f, "\nold data: {}", path.display()))?;
         let missing = self.missing.iter().map(MemberName::as_str).collect::<Vec<_>>().join(", ");
         match &self.unshared {
-            _ if missing.is_empty() => {
-                f.write_str("\nAll members are restored. Start etcd on all hosts.\nIf the addresses are new, give them to the clients, also to the process that takes backups.")
+            _ if self.is_serving => f.write_str("\nNothing was restored now: etcd runs, and has all writes since that restore. To restore again, stop etcd on all hosts first."),
+_ if missing.is_empty() => {
+                write!(f, "\nAll members are restored. Start etcd on all hosts.\nThen take a backup: etcd serves the restored data only if that backup has at least revision {revision}.\nIf the addresses are new, give them to the clients, also to the process that takes backups.")
             }
             None => write!(
                 f,

@@ -4,60 +4,81 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::{RestoreRefusal, Run};
+use super::RestoreRefusal;
+use crate::backup::formats::run::SharedRun;
 use crate::time::after;
 use crate::topology::MemberName;
 
 /// The time for which a restore counts as under way.
 const UNDER_WAY: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// The last restore in the store.
-#[derive(Debug, Clone)]
-pub(in crate::backup) struct SharedRun {
-    pub(in crate::backup) run: Run,
-    /// The members that have reported their restore.
-    pub(in crate::backup) done: Vec<MemberName>,
+/// The state of the data that a restore has given to a member.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum RestoredData {
+    /// The member has other data, or none.
+    #[default]
+    Absent,
+    /// etcd has not served the data yet.
+    Unused,
+    /// etcd has served the data, and no client has written to them.
+    Served,
+    /// The data have later writes, or are damaged.
+    Changed,
 }
 
 /// The facts of one host about that restore.
 #[derive(Debug, Clone, Copy, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
-pub(super) struct Facts {
-    pub(super) is_same_request: bool,
-    pub(super) anew: bool,
-    /// The data directory has the data of that restore.
-    pub(super) has_its_data: bool,
-    /// The store has a backup of the cluster that the restore has made.
-    pub(super) is_backed_up: bool,
-    pub(super) others_run: bool,
+pub(in crate::backup) struct Facts {
+    pub(in crate::backup) is_same_request: bool,
+    pub(in crate::backup) anew: bool,
+    pub(in crate::backup) held: RestoredData,
+    /// The store has a backup from after the restore.
+    pub(in crate::backup) is_backed_up: bool,
+    /// This member runs, and the store knows of no loss or mass deletion since the restore.
+    pub(in crate::backup) serves_well: bool,
+    pub(in crate::backup) others_run: bool,
 }
 
-pub(super) fn is_under_way(began: Timestamp, now: Timestamp) -> bool {
+impl Facts {
+    /// Returns `true` if the same command only repeats the restore. A restore is over once etcd has
+    /// used its data, so the same command for a stopped member then means a second disaster.
+    pub(in crate::backup) const fn is_repeat(self) -> bool {
+        match self.held {
+            RestoredData::Absent => false,
+            RestoredData::Unused => !self.is_backed_up || self.others_run || self.serves_well,
+            RestoredData::Served | RestoredData::Changed => self.serves_well,
+        }
+    }
+}
+
+pub(in crate::backup) fn is_under_way(began: Timestamp, now: Timestamp) -> bool {
     now < after(began, UNDER_WAY)
 }
 
 impl SharedRun {
-    pub(super) fn missing(&self) -> Vec<MemberName> {
+    pub(in crate::backup) fn missing(&self) -> Vec<MemberName> {
         let names = self.run.members.iter().map(|(name, _)| name);
         names.filter(|name| !self.done.contains(name)).cloned().collect()
     }
 
     /// Returns `true` if the member joins this restore, and `false` if it begins another one.
-    pub(super) fn is_joined_by(
+    pub(in crate::backup) fn is_joined_by(
         &self,
         member: &MemberName,
         facts: Facts,
         now: Timestamp,
     ) -> Result<bool, RestoreRefusal> {
         let (missing, is_recent) = (self.missing(), is_under_way(self.run.began, now));
-        let is_open = !missing.is_empty() && is_recent && !facts.is_backed_up;
+        let is_used = matches!(facts.held, RestoredData::Served | RestoredData::Changed);
+        let is_open = !missing.is_empty() && is_recent && !facts.is_backed_up && !is_used;
         // All hosts get the same command line, so only the first one begins anew.
         let is_awaited =
             facts.is_same_request && missing.contains(member) && (is_open || facts.others_run);
         match () {
             () if is_awaited => Ok(true),
             () if facts.anew => Ok(false),
-            () if facts.is_same_request && facts.has_its_data => is_recent
+            () if facts.is_same_request && facts.is_repeat() => is_recent
                 .then_some(true)
                 .ok_or(RestoreRefusal::RestoredEarlier { began: self.run.began }),
             () if is_open && !facts.is_same_request => Err(self.run.other_request()),
@@ -69,6 +90,7 @@ impl SharedRun {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::backup::formats::run::Run;
 
     /// The frozen record of format 1.
     const RECORD: &str = include_str!("../../../../tests/data/released/000001.restore");
@@ -79,7 +101,7 @@ mod tests {
         let run: Run = serde_json::from_value(record["record"].clone()).unwrap();
         let names: Vec<_> = run.members.iter().map(|(name, _)| name.clone()).collect();
         let same = Facts { is_same_request: true, ..Facts::default() };
-        let (other, here) = (Facts::default(), Facts { has_its_data: true, ..same });
+        let (other, here) = (Facts::default(), Facts { held: RestoredData::Unused, ..same });
         for (case, done, member, facts, hours, expected) in [
             ("the second host", 1, 1, same, 0, Some(true)),
             ("the second host, anew", 1, 1, Facts { anew: true, ..same }, 0, Some(true)),
@@ -98,6 +120,23 @@ mod tests {
                 Facts { is_backed_up: true, ..same },
                 1,
                 Some(false),
+            ),
+            (
+                "a second disaster",
+                3,
+                0,
+                Facts { held: RestoredData::Changed, ..same },
+                0,
+                Some(false),
+            ),
+            ("the others have served", 3, 0, Facts { is_backed_up: true, ..here }, 0, Some(false)),
+            (
+                "etcd serves",
+                3,
+                0,
+                Facts { held: RestoredData::Changed, serves_well: true, ..same },
+                0,
+                Some(true),
             ),
             ("the same command next week", 3, 0, here, 99, None),
         ] {

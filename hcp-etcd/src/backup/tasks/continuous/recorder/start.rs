@@ -67,6 +67,9 @@ impl Recorder {
         let own = spans.iter().find(|stretch| stretch.chain.id.owner == live.owner);
         // After the undo of a restore, the old chain would enclose that of the restored cluster.
         let own = own.filter(|own| spans.iter().all(|other| other.span.from <= own.span.until));
+        // If lost data have come back, only a new backup ends the loss.
+        let marked = coverage.taken().next().filter(|newest| newest.open_loss().is_some());
+        let own = own.filter(|own| marked.is_none() || own.base.open_loss().is_some());
         // Only a new chain gets a record of the true order.
         let own = own.filter(|own| !coverage.has_future_backup(own.chain, self.now()));
         let Some((own, file)) = own.and_then(|own| Some((own, own.files.last()?))) else {
@@ -88,8 +91,7 @@ impl Recorder {
         newest: Option<&Stretch<'_>>,
         live: &Live,
     ) -> Option<&'a Backup> {
-        let is_misdated = |backup| coverage.steps.iter().any(|step| step.follows_backup(backup));
-        coverage.taken().find(|backup| !is_misdated(backup)).filter(|base| {
+        coverage.taken().find(|backup| !coverage.is_misdated(backup)).filter(|base| {
             (base.born.is_some() || base.revision == live.position.revision)
                 && newest.is_none_or(|old| base.time > after(old.span.until, TICK))
                 && self.may_begin(&Start::at_base(base), live)

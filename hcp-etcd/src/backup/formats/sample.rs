@@ -1,0 +1,72 @@
+//! [`Sample`]: the facts by which later data are recognized as a continuation of a backup.
+//!
+//! A manifest is not encrypted. So a sample has no name and no value of a key, and the checksums of a
+//! single key have only one byte, which one of 256 wrong guesses matches as well.
+
+use serde::{Deserialize, Serialize};
+
+/// A summary of the keys that exist at one revision.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(in crate::backup) struct Sample {
+    pub(in crate::backup) revision: u64,
+    pub(in crate::backup) keys: u64,
+    /// The number of keys without a lease.
+    pub(in crate::backup) durable_keys: u64,
+    /// The sum of the checksums of all keys.
+    pub(in crate::backup) digest: u32,
+    /// Some keys, the last modified first.
+    pub(in crate::backup) landmarks: Vec<Landmark>,
+}
+
+/// One key of a sample. No other key has the same `created` and `name_check`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(into = "String", try_from = "String")]
+pub(in crate::backup) struct Landmark {
+    pub(in crate::backup) created: u64,
+    pub(in crate::backup) modified: u64,
+    pub(in crate::backup) version: u64,
+    pub(in crate::backup) name_check: u8,
+    pub(in crate::backup) row_check: u8,
+    /// The number of keys that were created up to `created`.
+    pub(in crate::backup) created_rank: u64,
+    /// The number of keys that were last modified up to `modified`.
+    pub(in crate::backup) modified_rank: u64,
+}
+
+impl From<Landmark> for String {
+    fn from(landmark: Landmark) -> Self {
+        let Landmark {
+            created,
+            modified,
+            version,
+            name_check,
+            row_check,
+            created_rank,
+            modified_rank,
+        } = landmark;
+        format!(
+            "{created} {modified} {version} {name_check} {row_check} {created_rank} {modified_rank}"
+        )
+    }
+}
+
+impl TryFrom<String> for Landmark {
+    type Error = &'static str;
+
+    fn try_from(text: String) -> Result<Self, Self::Error> {
+        let mut words = text.split(' ');
+        let mut parse = || {
+            let landmark = Self {
+                created: words.next()?.parse().ok()?,
+                modified: words.next()?.parse().ok()?,
+                version: words.next()?.parse().ok()?,
+                name_check: words.next()?.parse().ok()?,
+                row_check: words.next()?.parse().ok()?,
+                created_rank: words.next()?.parse().ok()?,
+                modified_rank: words.next()?.parse().ok()?,
+            };
+            words.next().is_none().then_some(landmark)
+        };
+        parse().ok_or("a landmark must have seven numbers")
+    }
+}

@@ -1,0 +1,213 @@
+//! [`Head`]: the data that `latest` and `last-good` mean.
+
+use std::time::Duration;
+
+use jiff::Timestamp;
+
+use super::coverage::{Coverage, Stretch};
+use crate::backup::formats::run::Run;
+use crate::backup::{Backup, Loss, MassDeletion, Moment};
+use crate::time::after;
+
+/// A restore can count as a mistake until the store has data from this long after it.
+const REVOCABLE: Duration = Duration::from_secs(24 * 60 * 60);
+
+/// The wish of a caller who names no backup, time or revision.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in crate::backup) struct Aim {
+    /// Goes back behind an open loss or mass deletion.
+    pub(in crate::backup) last_good: bool,
+    /// Goes back behind the last restore, if that has left out good data.
+    pub(in crate::backup) revokes: bool,
+}
+
+/// A state that the store has.
+#[derive(Clone)]
+pub(in crate::backup) struct Head<'a> {
+    /// The backup with this state, or the last backup before it.
+    pub(in crate::backup) backup: &'a Backup,
+    /// The recording that leads from the backup to this state.
+    pub(in crate::backup) stretch: Option<Stretch<'a>>,
+    pub(in crate::backup) revision: u64,
+    /// `true` if later stored data were passed over on purpose.
+    pub(in crate::backup) is_earlier: bool,
+}
+
+/// The part of a history up to some event. Both lists have the newest first.
+#[derive(Clone, Copy)]
+struct Prefix<'a, 'l> {
+    coverage: &'a Coverage,
+    backups: &'l [&'a Backup],
+    restores: &'a [Run],
+}
+
+impl Aim {
+    pub(in crate::backup) const LATEST: Self = Self { last_good: false, revokes: false };
+    pub(in crate::backup) const LAST_GOOD: Self = Self { last_good: true, revokes: false };
+    pub(super) const BEFORE_MISTAKE: Self = Self { last_good: true, revokes: true };
+
+    pub(in crate::backup) const fn of(moment: Moment) -> Option<Self> {
+        match moment {
+            Moment::Latest => Some(Self::LATEST),
+            Moment::LastGood => Some(Self::LAST_GOOD),
+            Moment::Time(_) | Moment::Revision(_) => None,
+        }
+    }
+}
+
+impl<'a> Head<'a> {
+    pub(super) const fn at(backup: &'a Backup) -> Self {
+        Self { backup, stretch: None, revision: backup.revision, is_earlier: false }
+    }
+
+    /// Returns the time of the backup, or the end of the recording.
+    pub(super) fn time(&self) -> Timestamp {
+        self.stretch.as_ref().map_or(self.backup.time, |stretch| stretch.span.until)
+    }
+
+    fn earlier(self) -> Self {
+        Self { is_earlier: true, ..self }
+    }
+}
+
+impl Coverage {
+    /// Returns the state for this aim, or `None` if no backup was taken and nothing was restored.
+    /// Fails for the latest state while a loss is open.
+    pub(in crate::backup) fn head(&self, aim: Aim) -> Result<Option<Head<'_>>, &Loss> {
+        Prefix { coverage: self, backups: &self.in_order(), restores: &self.restores }.head(aim)
+    }
+
+    /// Returns the backups that were taken of a running etcd, the newest first.
+    pub(in crate::backup) fn in_order(&self) -> Vec<&Backup> {
+        let mut backups: Vec<_> = self.taken().collect();
+        backups.sort_by_key(|backup| self.is_misdated(backup));
+        backups
+    }
+
+    /// Returns the data that a restore has used, if the store still has them.
+    pub(super) fn source_of(&self, run: &Run) -> Option<Head<'_>> {
+        let Some(recipe) = &run.recipe else { return self.backup(&run.backup).map(Head::at) };
+        let stretch = self.stretch_of(recipe)?;
+        let backup =
+            self.bases(stretch.chain).into_iter().rfind(|base| base.revision <= recipe.revision)?;
+        Some(Head { backup, stretch: Some(stretch), revision: recipe.revision, is_earlier: true })
+    }
+
+    /// Returns the last stored state before a mass deletion.
+    pub(in crate::backup) fn before_deletion(&self, deletion: &MassDeletion) -> Option<Head<'_>> {
+        Some(self.recorded_after(self.backup(&deletion.last_good)?, deletion.revision))
+    }
+
+    /// Returns the state before a mass deletion that only the fold of `head` has shown, if the aim asks for it.
+    pub(in crate::backup) fn before_recorded_deletion(
+        &self,
+        aim: Aim,
+        head: &Head<'_>,
+        fold: &Backup,
+    ) -> Option<Head<'_>> {
+        let is_wanted = aim.last_good && head.backup.open_deletion().is_none();
+        self.before_deletion(fold.open_deletion().filter(|_| is_wanted)?)
+    }
+
+    /// Returns a backup with its recorded changes, up to the revision `last`.
+    pub(super) fn recorded_after<'a>(&'a self, backup: &'a Backup, last: u64) -> Head<'a> {
+        let stretch = self.stretches().into_iter().find(|stretch| {
+            self.is_base(backup, stretch.chain)
+                && (stretch.span.first_revision..stretch.span.last_revision.min(last))
+                    .contains(&backup.revision)
+        });
+        let revision =
+            stretch.as_ref().map_or(backup.revision, |it| it.span.last_revision.min(last));
+        Head { backup, stretch, revision, is_earlier: true }
+    }
+}
+
+impl<'a> Prefix<'a, '_> {
+    fn head(self, aim: Aim) -> Result<Option<Head<'a>>, &'a Loss> {
+        if let Some(loss) = self.open_loss() {
+            let good = self.without_loss().newest().filter(|_| aim.last_good);
+            return good.map(|head| Some(head.earlier())).ok_or(loss);
+        }
+        if let Some(head) = self.before_mistake(aim) {
+            return Ok(Some(head.earlier()));
+        }
+        let newest = self.without_loss().newest();
+        let deletion =
+            newest.as_ref().and_then(|head| head.backup.open_deletion()).filter(|_| aim.last_good);
+        Ok(deletion.and_then(|deletion| self.coverage.before_deletion(deletion)).or(newest))
+    }
+
+    /// Returns the loss of the newest backup, unless a restore or a good recording has followed.
+    fn open_loss(self) -> Option<&'a Loss> {
+        let newest = self.backups.first()?;
+        let loss = newest.open_loss()?;
+        let is_restored = self.restores.first().is_some_and(|run| !run.precedes(newest));
+        let is_back =
+            self.without_loss().tip().and_then(|tip| tip.stretch).is_some_and(|stretch| {
+                stretch.span.last_revision > loss.revision
+                    && !self.coverage.is_after(newest, stretch.chain)
+            });
+        (!is_restored && !is_back).then_some(loss)
+    }
+
+    fn without_loss(self) -> Self {
+        let marked = self.backups.iter().take_while(|backup| backup.open_loss().is_some()).count();
+        Self { backups: &self.backups[marked..], ..self }
+    }
+
+    /// A restored cluster has the data of its restore until its first backup.
+    fn newest(self) -> Option<Head<'a>> {
+        let tip = self.tip();
+        let is_newest = |run: &&Run| {
+            tip.as_ref().is_none_or(|tip| !run.precedes(tip.backup) && tip.time() <= run.time())
+        };
+        let restored =
+            self.restores.first().filter(is_newest).and_then(|run| self.coverage.source_of(run));
+        restored.map(Head::earlier).or(tip)
+    }
+
+    /// Returns the newest backup, or the end of a recording that has later changes.
+    fn tip(self) -> Option<Head<'a>> {
+        let coverage = self.coverage;
+        let backup = *self.backups.first()?;
+        let is_included =
+            |stretch: &Stretch<'_>| self.backups.iter().any(|it| std::ptr::eq(*it, stretch.base));
+        let stretch = coverage.stretches().into_iter().find(is_included).filter(
+            |Stretch { chain, span, .. }| {
+                if coverage.is_base(backup, chain) {
+                    span.last_revision + u64::from(span.breaks_off) > backup.revision
+                } else {
+                    !coverage.is_after(backup, chain)
+                }
+            },
+        );
+        let revision =
+            stretch.as_ref().map_or(backup.revision, |stretch| stretch.span.last_revision);
+        Some(Head { backup, stretch, revision, is_earlier: false })
+    }
+
+    /// Returns the good data that the last restore has left out, if the aim asks for them.
+    fn before_mistake(self, aim: Aim) -> Option<Head<'a>> {
+        let (run, restores) = self.restores.split_first()?;
+        let later = self.backups.iter().take_while(|backup| run.precedes(backup)).count();
+        let before = Self { backups: &self.backups[later..], restores, ..self };
+        let tip = self.tip()?;
+        let has_writes = tip.revision > run.revision();
+        let is_wanted = if aim.last_good {
+            // A restore of too old data has not repaired the loss.
+            aim.revokes || before.open_loss().is_some() && !has_writes
+        } else {
+            aim.revokes && !has_writes
+        };
+        let has_later_deletion =
+            tip.backup.open_deletion().is_some_and(|it| it.revision >= run.revision());
+        if !is_wanted || has_later_deletion || tip.time() > after(run.time(), REVOCABLE) {
+            return None;
+        }
+        // A person may have tried several wrong backups in a row.
+        let good = before.before_mistake(Aim { last_good: false, revokes: true });
+        let good = good.or_else(|| before.head(Aim::LAST_GOOD).ok()?)?;
+        let source = self.coverage.source_of(run)?;
+        (source.backup.open_loss().is_some() || source.revision < good.revision).then_some(good)
+    }
+}

@@ -1,0 +1,126 @@
+//! [`Branches`]: the history of a cluster, for a person who lists its backups.
+
+use std::fmt;
+
+use jiff::Timestamp;
+
+use super::coverage::Coverage;
+use super::head::{Aim, Head};
+use crate::backup::formats::ancestry::Cause;
+
+/// The branches of a cluster's history, and the data that a restore would choose. `Display` shows them.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Branches {
+    /// The oldest first.
+    list: Vec<Branch>,
+    latest: Option<State>,
+    last_good: Option<State>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct Branch {
+    cause: Option<Cause>,
+    /// The data that a restore has used, if the store has its record and those data.
+    source: Option<State>,
+    /// The times of the backups, the oldest first.
+    times: Vec<Timestamp>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct State {
+    backup: String,
+    recorded_revision: Option<u64>,
+}
+
+impl State {
+    fn of(head: &Head<'_>) -> Self {
+        Self {
+            backup: head.backup.id().to_owned(),
+            recorded_revision: head.stretch.as_ref().map(|_| head.revision),
+        }
+    }
+}
+
+impl Coverage {
+    pub(in crate::backup) fn branches(&self) -> Branches {
+        let source_of = |run| self.source_of(run).as_ref().map(State::of);
+        let mut list: Vec<Branch> = Vec::new();
+        let mut previous = None;
+        for backup in self.in_order().into_iter().rev() {
+            let cause = previous.and_then(|previous| backup.cause_since(previous));
+            if let Some(branch) = list.last_mut().filter(|_| cause.is_none()) {
+                branch.times.push(backup.time);
+            } else {
+                let run = self.restores.iter().find(|run| {
+                    run.precedes(backup) && previous.is_some_and(|it| !run.precedes(it))
+                });
+                let source = run.filter(|_| cause == Some(Cause::Restore)).and_then(source_of);
+                list.push(Branch { cause, source, times: vec![backup.time] });
+            }
+            previous = Some(backup);
+        }
+        if let Some(run) =
+            self.restores.first().filter(|run| previous.is_none_or(|it| !run.precedes(it)))
+        {
+            list.push(Branch {
+                cause: Some(Cause::Restore),
+                source: source_of(run),
+                times: Vec::new(),
+            });
+        }
+        let state = |aim| self.choose(aim).ok().flatten().as_ref().map(State::of);
+        Branches { list, latest: state(Aim::LATEST), last_good: state(Aim::LAST_GOOD) }
+    }
+}
+
+impl Branches {
+    /// Returns `true` if there is one branch, and each default means the end of that branch in a backup.
+    #[must_use]
+    pub fn is_trivial(&self) -> bool {
+        self.list.len() <= 1
+            && self.latest == self.last_good
+            && self.latest.as_ref().is_none_or(|state| state.recorded_revision.is_none())
+    }
+}
+
+impl fmt::Display for Branches {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for (index, Branch { cause, source, times }) in self.list.iter().enumerate().rev() {
+            write!(f, "branch {}", index + 1)?;
+            match (cause, source) {
+                (None, _) => {}
+                (Some(Cause::Loss), _) => {
+                    write!(f, ", after a loss of the data of branch {index}")?;
+                }
+                (Some(Cause::Restore), Some(source)) => write!(f, ", restored from {source}")?,
+                (Some(Cause::Restore), None) => f.write_str(", after a restore")?,
+                (Some(Cause::Return), _) => f.write_str(", with the lost data again")?,
+                (Some(Cause::Unproved), _) => write!(f, ", not proved to continue branch {index}")?,
+            }
+            match times.as_slice() {
+                [] => writeln!(f, ": no backup yet")?,
+                [only] => writeln!(f, ": 1 backup, at {only:.0}")?,
+                [first, .., last] => {
+                    writeln!(f, ": {} backups, from {first:.0} to {last:.0}", times.len())?;
+                }
+            }
+        }
+        match &self.latest {
+            Some(state) => write!(f, "a restore of `latest` chooses {state}")?,
+            None => f.write_str("a restore of `latest` is refused")?,
+        }
+        match self.last_good.as_ref().filter(|_| self.last_good != self.latest) {
+            Some(state) => write!(f, "\na restore of `last-good` chooses {state}"),
+            None => Ok(()),
+        }
+    }
+}
+
+impl fmt::Display for State {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "the backup {}", self.backup.escape_debug())?;
+        self.recorded_revision.iter().try_for_each(|revision| {
+            write!(f, " with the recorded changes up to revision {revision}")
+        })
+    }
+}

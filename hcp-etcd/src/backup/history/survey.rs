@@ -1,0 +1,194 @@
+//! [`Survey`]: reads the rows of a database once, and says which earlier states the database continues.
+
+use super::census::{Census, KeyCount, has_recovered, is_mass_deletion};
+use super::coverage::EMPTY;
+use super::keyspace::Keyspace;
+use crate::backup::formats::ancestry::{Continuity, Evidence};
+use crate::backup::formats::sample::Sample;
+use crate::backup::formats::trail::Mark;
+use crate::backup::{Backup, MassDeletion};
+use crate::snapshot::rows::Row;
+
+/// All that is known of an earlier state without a private key.
+#[derive(Debug, Clone)]
+pub(in crate::backup) struct Reference {
+    /// The highest revision, which may be the end of a recording.
+    pub(in crate::backup) revision: u64,
+    pub(in crate::backup) sample: Option<Sample>,
+    /// The checksums of the last recorded revisions, the oldest first.
+    pub(in crate::backup) marks: Vec<Mark>,
+}
+
+pub(in crate::backup) struct Survey {
+    compacted: u64,
+    revision: u64,
+    last_write: u64,
+    keyspace: Keyspace,
+    census: Census,
+    /// The first revision of the census.
+    counted_from: u64,
+    comparisons: Vec<Comparison>,
+}
+
+/// The result of a [`Survey`].
+#[derive(Debug, Clone)]
+pub(in crate::backup) struct Surveyed {
+    pub(in crate::backup) sample: Sample,
+    /// The revision of the last write. The raise of a restore is no write.
+    pub(in crate::backup) last_write: u64,
+    before_deletion: Option<KeyCount>,
+    verdicts: Vec<Continuity>,
+}
+
+struct Comparison {
+    reference: Reference,
+    by_sample: Option<Continuity>,
+    /// For each mark, its checksum, continued with the rows up to the next mark.
+    checksums: Vec<u32>,
+}
+
+impl Reference {
+    pub(in crate::backup) fn of(backup: &Backup) -> Self {
+        Self { revision: backup.revision, sample: backup.sample().cloned(), marks: Vec::new() }
+    }
+
+    pub(in crate::backup) fn of_sample(sample: Sample) -> Self {
+        Self { revision: sample.revision, sample: Some(sample), marks: Vec::new() }
+    }
+}
+
+impl Survey {
+    /// `compacted` is the revision of the database's last compaction, or 0. Only a mass deletion after
+    /// the first reference counts.
+    pub(in crate::backup) fn new(compacted: u64, references: Vec<Reference>) -> Self {
+        let since = references.first().map_or(0, |first| {
+            first.sample.as_ref().map_or(first.revision, |sample| sample.revision)
+        });
+        let comparison = |reference: Reference| Comparison {
+            checksums: reference.marks.iter().map(|mark| mark.1).collect(),
+            by_sample: None,
+            reference,
+        };
+        Self {
+            compacted,
+            revision: compacted.max(EMPTY),
+            last_write: EMPTY,
+            keyspace: Keyspace::default(),
+            census: Census::default(),
+            counted_from: since,
+            comparisons: references.into_iter().map(comparison).collect(),
+        }
+    }
+
+    /// Adds the next row, in the order of the revisions.
+    pub(in crate::backup) fn add(&mut self, row: Row<'_>) {
+        if row.revision > self.revision {
+            self.end_revision();
+            self.revision = row.revision;
+        }
+        // A restore raises the revision with an empty row.
+        if row.content.is_empty() {
+            return;
+        }
+        self.last_write = row.revision;
+        self.keyspace.apply(row);
+        for Comparison { reference, checksums, .. } in &mut self.comparisons {
+            let mut pairs = reference.marks.windows(2);
+            if let Some(index) =
+                pairs.position(|pair| pair[0].0 < row.revision && row.revision <= pair[1].0)
+            {
+                checksums[index] = crc32c::crc32c_append(checksums[index], row.content);
+            }
+        }
+    }
+
+    pub(in crate::backup) fn finish(mut self) -> Surveyed {
+        self.end_revision();
+        Surveyed {
+            sample: self.keyspace.sample(self.revision),
+            last_write: self.last_write,
+            before_deletion: self.census.before_deletion,
+            verdicts: self
+                .comparisons
+                .iter()
+                .map(|it| it.verdict(self.revision, self.compacted))
+                .collect(),
+        }
+    }
+
+    fn end_revision(&mut self) {
+        if self.revision >= self.counted_from {
+            self.census.observe(self.revision, self.keyspace.durable_keys());
+        }
+        for Comparison { reference, by_sample, .. } in &mut self.comparisons {
+            if let Some(sample) = &reference.sample
+                && by_sample.is_none()
+                && sample.revision <= self.revision
+            {
+                *by_sample = Some(self.keyspace.continues(sample, sample.revision < self.revision));
+            }
+        }
+    }
+}
+
+impl Comparison {
+    fn verdict(&self, revision: u64, compacted: u64) -> Continuity {
+        let Reference { marks, sample, .. } = &self.reference;
+        let pairs = || marks.windows(2).zip(&self.checksums);
+        let differs = pairs().any(|(pair, sum)| pair[0].0 >= compacted && pair[1].1 != *sum);
+        let has_recorded_end = pairs().next_back().is_some_and(|(pair, sum)| pair[1].1 == *sum);
+        let ends_with_sample =
+            sample.as_ref().is_some_and(|sample| sample.revision >= self.reference.revision);
+        match self.by_sample.unwrap_or(Continuity::Unknown) {
+            _ if differs || revision < self.reference.revision => Continuity::No,
+            Continuity::Yes(_) if has_recorded_end => Continuity::Yes(Evidence::Exact),
+            Continuity::Yes(_) if !ends_with_sample => Continuity::Yes(Evidence::Sampled),
+            Continuity::Unknown if has_recorded_end => Continuity::Yes(Evidence::Sampled),
+            by_sample => by_sample,
+        }
+    }
+}
+
+impl Surveyed {
+    /// Says whether the database continues the reference with this index.
+    pub(in crate::backup) fn continues(&self, reference: usize) -> Continuity {
+        self.verdicts.get(reference).copied().unwrap_or(Continuity::Unknown)
+    }
+
+    /// Returns the state before a mass deletion since the first reference, whose sample is `earlier`.
+    pub(super) fn before_deletion(&self, earlier: Option<&Sample>) -> Option<KeyCount> {
+        let sampled = earlier.map(|it| KeyCount { revision: it.revision, keys: it.durable_keys });
+        let sampled =
+            sampled.filter(|before| is_mass_deletion(before.keys, self.sample.durable_keys));
+        // A compaction may have removed the first part of the deletion.
+        let counted = self.before_deletion.filter(|counted| {
+            sampled.is_none_or(|before| has_recovered(before.keys, counted.keys))
+        });
+        counted.or(sampled)
+    }
+
+    /// Returns the mass deletion that the database inherits from an earlier backup, or has had since.
+    pub(in crate::backup) fn deletion_since(&self, earlier: &Backup) -> Option<MassDeletion> {
+        self.inherited_deletion(earlier)
+            .or_else(|| Some(self.before_deletion(earlier.sample())?.deleted_after(earlier)))
+    }
+
+    pub(super) fn inherited_deletion(&self, earlier: &Backup) -> Option<MassDeletion> {
+        earlier
+            .open_deletion()
+            .filter(|open| !has_recovered(open.keys, self.sample.durable_keys))
+            .cloned()
+    }
+
+    /// Returns `true` if the database has the data from before a loss. Both are indexes of references.
+    ///
+    /// A disk that has gone back has most keys of the good data, too. So a sample counts only if the
+    /// database does not continue the data from after the loss.
+    pub(super) fn is_from_before_loss(&self, good: usize, lost: usize) -> bool {
+        match self.continues(good) {
+            Continuity::Yes(Evidence::Exact) => true,
+            Continuity::Yes(Evidence::Sampled) => !self.continues(lost).is_yes(),
+            Continuity::No | Continuity::Unknown => false,
+        }
+    }
+}

@@ -1,0 +1,84 @@
+//! Decides whether a member or an import has writes that a restore of the newest data must not drop.
+
+use super::coverage::Coverage;
+use super::head::Aim;
+use super::survey::{Reference, Surveyed};
+use crate::backup::Backup;
+use crate::backup::formats::ancestry::Continuity;
+use crate::backup::formats::sample::Sample;
+use crate::snapshot::restore::BUMP;
+
+/// The indexes of the references.
+const CHOSEN: usize = 0;
+const LOST: usize = 1;
+
+/// The relation of a database to the chosen data.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in crate::backup) enum Standing {
+    /// The database has no later write.
+    Behind,
+    /// The database continues the chosen data.
+    Survivor,
+    /// The database has a higher revision, and no evidence says more.
+    Unknown,
+    /// The later writes follow a loss, a mass deletion, or a restore that the choice goes back behind.
+    OtherBranch,
+}
+
+impl Coverage {
+    /// Returns the references for the survey of a database that may be a survivor.
+    pub(in crate::backup) fn survivor_references(&self, chosen: &Sample) -> Vec<Reference> {
+        let mut references = vec![Reference::of_sample(chosen.clone())];
+        references.extend(self.after_loss().map(Reference::of));
+        references
+    }
+
+    pub(in crate::backup) fn standing(
+        &self,
+        chosen: &Sample,
+        aim: Aim,
+        database: &Surveyed,
+    ) -> Standing {
+        if database.last_write <= chosen.revision {
+            return Standing::Behind;
+        }
+        let is_restored = database.sample.revision - chosen.revision >= BUMP;
+        let restore = self
+            .restores
+            .iter()
+            .find(|run| (chosen.revision + 1..=database.sample.revision).contains(&run.revision()));
+        let has_other_source = restore
+            .and_then(|run| self.source_of(run))
+            .is_some_and(|source| source.revision < chosen.revision);
+        let is_deleted = database.before_deletion(Some(chosen)).is_some();
+        if aim.last_good && is_deleted || aim.revokes && has_other_source {
+            return Standing::OtherBranch;
+        }
+        match database.continues(CHOSEN) {
+            _ if database.is_from_before_loss(CHOSEN, LOST) => Standing::Survivor,
+            // The store may not know the restore, whose branch is the newest then.
+            _ if (is_restored || restore.is_some()) && !aim.revokes => Standing::Unknown,
+            Continuity::Unknown if self.after_loss().is_none() => Standing::Unknown,
+            _ => Standing::OtherBranch,
+        }
+    }
+
+    /// Returns the imports that may be saved survivors, the highest revision first. A later restore
+    /// has decided about an import.
+    pub(in crate::backup) fn later_imports(&self, chosen: &Backup) -> Vec<&Backup> {
+        let since = self.restores.first().map_or(chosen.time, |run| run.time().max(chosen.time));
+        let is_later = |backup: &&Backup| {
+            backup.folded.is_none()
+                && backup.revision > chosen.revision.max(1)
+                && backup.imported.as_ref().is_some_and(|imported| imported.at > since)
+        };
+        let mut imports: Vec<_> = self.backups.iter().filter(is_later).collect();
+        imports.sort_by_key(|backup| std::cmp::Reverse(backup.revision));
+        imports
+    }
+
+    /// Returns the newest backup if it has an open loss.
+    fn after_loss(&self) -> Option<&Backup> {
+        self.in_order().first().copied().filter(|newest| newest.open_loss().is_some())
+    }
+}

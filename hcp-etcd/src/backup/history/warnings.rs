@@ -1,0 +1,80 @@
+//! Names what a choice of data leaves out, or cannot prove.
+
+use super::coverage::{Coverage, EMPTY};
+use super::head::Aim;
+use crate::backup::formats::ancestry::Cause;
+use crate::backup::{Backup, DataWarning};
+
+impl Coverage {
+    /// Returns the warnings about a backup or a fold. `aim` is `None` if a person has named these data.
+    pub(in crate::backup) fn warnings(
+        &self,
+        chosen: &Backup,
+        aim: Option<Aim>,
+    ) -> Vec<DataWarning> {
+        let mut warnings = Vec::from_iter(self.later_data(chosen));
+        let Some(aim) = aim else { return warnings };
+        let newest = self.in_order().first().copied();
+        let good_revision = newest.filter(|_| aim.last_good).and_then(|newest| {
+            let of_loss = newest.open_loss().map(|loss| loss.revision);
+            of_loss.or_else(|| Some(newest.open_deletion()?.revision))
+        });
+        let is_missing = |good: &u64| {
+            *good > chosen.revision
+                && !self
+                    .stretches()
+                    .iter()
+                    .any(|it| it.base.open_loss().is_none() && it.has_revision(*good))
+                && !self.taken().any(|it| it.open_loss().is_none() && it.revision == *good)
+        };
+        warnings.extend(
+            good_revision
+                .filter(is_missing)
+                .map(|revision| DataWarning::LastGoodNotStored { revision }),
+        );
+        if let Some(run) = self.restores.first() {
+            let began = run.began;
+            let is_left = |revision: &u64| {
+                *revision != chosen.revision
+                    && *revision < run.revision()
+                    && self.source_of(run).is_some_and(|source| source.revision < *revision)
+            };
+            let before = self
+                .head(Aim::BEFORE_MISTAKE)
+                .ok()
+                .flatten()
+                .filter(|head| head.time() <= run.time());
+            warnings.extend(
+                before
+                    .map(|head| head.revision)
+                    .filter(is_left)
+                    .map(|revision| DataWarning::LeftByRestore { began, revision }),
+            );
+            if !run.precedes(chosen) && self.source_of(run).is_none() {
+                warnings.push(DataWarning::RestoredDataGone { began });
+            }
+        }
+        let unproved = chosen.fork().filter(|fork| {
+            fork.cause == Cause::Unproved
+                && self.acceptance.is_none_or(|accepted| fork.time >= accepted.until)
+        });
+        warnings.extend(unproved.map(|fork| DataWarning::Unproved { backup: fork.after.clone() }));
+        warnings
+    }
+
+    fn later_data(&self, chosen: &Backup) -> Option<DataWarning> {
+        let backups = self.taken().map(|backup| (backup.time, backup.revision, backup));
+        let spans =
+            self.stretches().into_iter().map(|it| (it.span.until, it.span.last_revision, it.base));
+        let later = backups.chain(spans).filter(|(time, revision, base)| {
+            let is_other_branch = base.loss != chosen.loss && *revision > EMPTY;
+            let is_later =
+                *time >= chosen.time || base.fork() == chosen.fork() && chosen.sample().is_some();
+            is_later
+                && (*revision > chosen.revision.max(EMPTY)
+                    || is_other_branch && base.time > chosen.time)
+        });
+        let (time, revision) = later.map(|(time, revision, _)| (time, revision)).max()?;
+        Some(DataWarning::LaterData { time, revision })
+    }
+}

@@ -1,0 +1,125 @@
+//! Reads the evidence with which a new backup gets its place in the history.
+
+use std::fs::File;
+use std::path::PathBuf;
+
+use tracing::warn;
+
+use super::BackupStore;
+use super::losses::is_taken_of;
+use crate::backup::formats::ancestry::{Continuity, Evidence};
+use crate::backup::history::placement::{Past, Tip, place_first};
+use crate::backup::history::survey::{Reference, Survey, Surveyed};
+use crate::backup::{Backup, BackupError};
+use crate::grpc::Client;
+use crate::grpc::feed::Hashed;
+use crate::snapshot::{RestoreError, rows};
+
+impl BackupStore {
+    /// A backup needs no permission to list. Without one, only a later listing finds a loss.
+    pub(super) async fn past(&self, cluster: &str, openshift_id: Option<&str>) -> Option<Past> {
+        self.read_past(cluster, openshift_id).await.unwrap_or_else(|error| {
+            warn!(target: "hcp_etcd::unchecked", cluster, %error, "not checked whether etcd has lost data");
+            None
+        })
+    }
+
+    async fn read_past(
+        &self,
+        cluster: &str,
+        openshift_id: Option<&str>,
+    ) -> Result<Option<Past>, BackupError> {
+        let mut found = self.find_recent(cluster, openshift_id).await?;
+        if found.backups.iter().any(|backup| backup.open_loss().is_some()) {
+            // The last good backup may be older than the recent ones.
+            found = self.find(cluster).await?;
+        }
+        let chains = self.permitted_chains(cluster).await?;
+        let coverage = self.coverage_of(cluster, chains, &found).await?;
+        found.into_listing()?;
+        let previous =
+            coverage.in_order().into_iter().find(|backup| is_taken_of(backup, openshift_id));
+        let Some(mut past) = previous.map(|previous| Past::new(&coverage, previous)) else {
+            return Ok(None);
+        };
+        self.read_marks(&mut past.previous).await;
+        if let Some(good) = &mut past.good {
+            self.read_marks(good).await;
+        }
+        Ok(Some(past))
+    }
+
+    async fn read_marks(&self, tip: &mut Tip) {
+        let Some((chain, file)) = &tip.end else { return };
+        match self.last_header(&chain.directory(&tip.backup.cluster), file).await {
+            Ok(header) => {
+                tip.marks = header.lineage.map(|lineage| lineage.marks).unwrap_or_default();
+            }
+            // A recorder may have merged the file since the listing.
+            Err(error) => {
+                warn!(%error, "the new backup is compared with the last backup, but not with the last recorded writes");
+            }
+        }
+    }
+
+    /// Reads a plain database. Errors have this `name`.
+    pub(in crate::backup) async fn survey(
+        &self,
+        file: File,
+        name: PathBuf,
+        references: Vec<Reference>,
+    ) -> Result<Surveyed, BackupError> {
+        self.blocking(move || {
+            let survey = rows::scan(
+                &file,
+                &name,
+                |compacted| Survey::new(compacted, references),
+                Survey::add,
+            );
+            Ok(survey.map_err(RestoreError::from)?.finish())
+        })
+        .await
+    }
+}
+
+/// Gives a new backup its branch and its marks, and logs those.
+pub(super) async fn place(
+    new: &mut Backup,
+    surveyed: Surveyed,
+    past: Option<&Past>,
+    client: &Client,
+) {
+    let Some(past) = past else { return place_first(new, surveyed) };
+    let by_hash = compare_hashes(&past.previous.backup, new, client).await;
+    past.place(new, surveyed, by_hash);
+    let cluster = &new.cluster;
+    if let Some(loss) = new.open_loss() {
+        warn!(cluster, "{loss}");
+    } else if let Some(deletion) = new.open_deletion() {
+        warn!(cluster, "{deletion}");
+    }
+    if let Some(run) = past.restore.as_ref().filter(|run| new.revision < run.revision()) {
+        warn!(target: "hcp_etcd::unchecked", "{cluster} was restored at {:.0}, but etcd does not serve the restored data; compare the data directory of the restore with that of etcd", run.began);
+    }
+}
+
+/// Asks etcd for the hash that a manifest without a sample has.
+async fn compare_hashes(previous: &Backup, new: &Backup, client: &Client) -> Continuity {
+    let Some((old, now)) = previous.source().hash.zip(new.source().hash) else {
+        return Continuity::Unknown;
+    };
+    // The hash at the revision of a compaction changes with a restart of the member.
+    let is_stable = u64::try_from(old.compact_revision) != Ok(old.revision);
+    if previous.sample().is_some() || previous.etcd_version != new.etcd_version {
+        return Continuity::Unknown;
+    } else if old == now {
+        return Continuity::Yes(Evidence::Exact);
+    } else if old.compact_revision != now.compact_revision || !is_stable {
+        return Continuity::Unknown;
+    }
+    match client.hash_via(&new.member, new.cluster_id, old.revision).await {
+        Ok(Hashed::Hash(hash)) if old == hash => Continuity::Yes(Evidence::Exact),
+        Ok(Hashed::Hash(hash)) if old.is_comparable_with(&hash) => Continuity::No,
+        _ => Continuity::Unknown,
+    }
+}

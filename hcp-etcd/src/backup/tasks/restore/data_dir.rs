@@ -1,0 +1,102 @@
+//! [`HostOptions`]: the member on this host, and the facts in its data directory.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use super::joining::RestoredData;
+use crate::backup::RestoreRefusal;
+use crate::snapshot::restore::{PREPARED, ids, restored_by};
+use crate::snapshot::{inspect, raised_revision};
+use crate::topology::{EtcdUrl, MemberName};
+
+const DATABASE: &str = "member/snap/db";
+
+/// The restore that has made the present data of a member.
+#[derive(Debug, Clone)]
+pub(super) struct OwnRestore {
+    pub(super) token: String,
+    pub(super) began: jiff::Timestamp,
+    pub(super) data: RestoredData,
+}
+
+/// The member on this host.
+#[non_exhaustive]
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct HostOptions {
+    /// The member's name (`etcd --name`).
+    pub member: MemberName,
+    /// Its data directory (`etcd --data-dir`).
+    pub data_dir: PathBuf,
+    /// All members with their peer URLs. If it is empty, they are those in the backup.
+    pub members: Vec<(MemberName, EtcdUrl)>,
+    /// The user id and the group id with which etcd runs. `None` takes those of the old data.
+    pub owner: Option<(u32, u32)>,
+    /// The [`run`](HostRestored::run) of the first host. It is only needed if the hosts share no
+    /// store that they can write.
+    pub run: Option<String>,
+    /// The directory of the write-ahead log (`etcd --wal-dir`). Default: the log is in the data directory.
+    pub wal_dir: Option<PathBuf>,
+    /// Allows a minority of the old members. Set this only if the other members can never start again.
+    pub others_are_gone: bool,
+}
+
+impl HostOptions {
+    /// Creates the options of the member with this name.
+    #[must_use]
+    pub fn new(member: MemberName, data_dir: impl Into<PathBuf>) -> Self {
+        Self {
+            member,
+            data_dir: data_dir.into(),
+            members: Vec::new(),
+            owner: None,
+            run: None,
+            wal_dir: None,
+            others_are_gone: false,
+        }
+    }
+
+    pub(super) fn database(&self) -> PathBuf {
+        self.data_dir.join(DATABASE)
+    }
+
+    /// A directory of root says nothing: it may be new, or the top of a volume.
+    pub(super) fn find_owner(&self) -> Result<(u32, u32), RestoreRefusal> {
+        let of = |path: &Path| fs::metadata(path).ok().map(|found| ids(&found));
+        let around = || of(&self.data_dir).or_else(|| of(self.data_dir.parent()?));
+        let found = self.owner.or_else(|| of(&self.data_dir.join("member")));
+        let found = found.or_else(|| around().filter(|(user, _)| *user != 0));
+        found.ok_or_else(|| RestoreRefusal::UnknownOwner { data_dir: self.data_dir.clone() })
+    }
+
+    /// Reads the mark of a restore, and the database. Blocks.
+    pub(super) fn own_restore(&self) -> Option<OwnRestore> {
+        let token = restored_by(&self.data_dir)?;
+        let began = token.rsplit_once('-')?.0.parse().ok()?;
+        let data = match inspect(&self.database()) {
+            // A member publishes its client URLs before it serves.
+            Ok(found) if found.members.iter().all(|member| member.client_urls.is_empty()) => {
+                RestoredData::Unused
+            }
+            Ok(found) if found.revision <= raised_revision(0, began) => RestoredData::Served,
+            _ => RestoredData::Changed,
+        };
+        Some(OwnRestore { token, began, data })
+    }
+
+    /// Refuses a directory that is one level off, because etcd would go on with its old data.
+    pub(super) fn check_level(&self) -> Result<(), RestoreRefusal> {
+        if self.database().exists() {
+            return Ok(());
+        }
+        let entries = fs::read_dir(&self.data_dir).into_iter().flatten().flatten();
+        let below =
+            entries.filter(|entry| !entry.file_name().to_string_lossy().starts_with(PREPARED));
+        let above =
+            std::path::absolute(&self.data_dir).ok().and_then(|own| Some(own.parent()?.to_owned()));
+        let found =
+            below.map(|entry| entry.path()).chain(above).find(|near| near.join(DATABASE).exists());
+        found.map_or(Ok(()), |found| {
+            Err(RestoreRefusal::OtherDirectory { data_dir: self.data_dir.clone(), found })
+        })
+    }
+}

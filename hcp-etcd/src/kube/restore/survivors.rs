@@ -1,0 +1,87 @@
+//! Compares the members of a `StatefulSet` that answer with the data of a restore.
+
+use std::path::PathBuf;
+
+use super::SetRestoreError;
+use crate::backup::tasks::restore::{RestoredData, Review, Source};
+use crate::backup::{
+    BackupError, BackupStore, DataChoice, Moment, RestoreRefusal, RestoreRequest, Scratch, Survivor,
+};
+use crate::kube::{HostedEtcd, KubeError};
+use crate::recovery::{ClusterApi as _, Depth};
+use crate::topology::{ClusterId, MemberName};
+
+pub(super) type Answer = (Survivor, ClusterId);
+
+/// Returns the revision and the cluster of each member that answers, the highest revision first.
+pub(super) async fn revisions(etcd: &HostedEtcd) -> Result<Vec<Answer>, KubeError> {
+    let seen = Box::pin(etcd.client()?.observe(Depth::Status)).await;
+    let answers = seen.members.into_iter().filter_map(|member| {
+        let status = member.status.ok()?;
+        Some((Survivor { member: member.name, revision: status.revision }, status.cluster_id))
+    });
+    let mut answers: Vec<_> = answers.collect();
+    answers.sort_by_key(|(member, _)| std::cmp::Reverse(member.revision));
+    Ok(answers)
+}
+
+/// Refuses if a member is a survivor.
+pub(super) async fn check_members(
+    review: &mut Review<'_>,
+    etcd: &HostedEtcd,
+    store: &BackupStore,
+    request: &RestoreRequest,
+    answers: &[Answer],
+) -> Result<(), RestoreRefusal> {
+    for (member, id) in answers.iter().cloned() {
+        // Only a refusal is worth the download of a database.
+        let mut copy = None;
+        if request.minds_survivors() && review.may_be_newer(&member) {
+            let copied = download(etcd, store, &member.member, id).await;
+            copy =
+                copied.inspect_err(|error| review.not_compared(member.member.as_str(), error)).ok();
+        }
+        review.check_member(member, copy.as_ref().map(|(_, file)| file.as_path())).await?;
+    }
+    Ok(())
+}
+
+/// Returns the member that continues the last good data. An emptied member may have a higher revision.
+pub(super) async fn survivor_among(
+    etcd: &HostedEtcd,
+    store: &BackupStore,
+    cluster: &str,
+    answers: &[Answer],
+) -> Option<MemberName> {
+    if answers.first()?.0.revision == answers.last()?.0.revision {
+        return None;
+    }
+    let request = RestoreRequest::new(cluster).with_data(DataChoice::At(Moment::LastGood));
+    let comparing = async {
+        let source = Source::open(store, &request, None, RestoredData::Absent).await?;
+        let mut review = Review::new(store, &request, &source, RestoredData::Absent).await?;
+        Ok::<_, BackupError>(check_members(&mut review, etcd, store, &request, answers).await)
+    };
+    match Box::pin(comparing).await {
+        Ok(Err(RestoreRefusal::Survivor { survivor, .. })) => Some(survivor.member),
+        Ok(_) => None,
+        Err(error) => {
+            tracing::warn!(target: "hcp_etcd::unchecked", %error, "the member with the highest revision is saved without a comparison");
+            None
+        }
+    }
+}
+
+/// Saves the snapshot of a member in a temporary directory.
+pub(super) async fn download(
+    etcd: &HostedEtcd,
+    store: &BackupStore,
+    member: &MemberName,
+    id: ClusterId,
+) -> Result<(Scratch, PathBuf), SetRestoreError> {
+    let scratch = store.scratch()?;
+    let client = etcd.client().map_err(KubeError::from)?;
+    let file = scratch.path().join("survivor.db");
+    Box::pin(client.snapshot(member, id, &file)).await.map_err(BackupError::from)?;
+    Ok((scratch, file))
+}

@@ -1,0 +1,157 @@
+//! The checks of a restore. They write nothing, so a plan makes them, too.
+
+use std::fs::{self, File, TryLockError};
+use std::io;
+use std::net::{TcpStream, ToSocketAddrs};
+use std::time::Duration;
+
+use super::{MEMBER, RestoreOptions, failed};
+use crate::quorum::quorum_size;
+use crate::snapshot::etcdutl::Etcdutl;
+use crate::snapshot::wal::writer_of;
+use crate::snapshot::{RestoreError, RestoreMember, SnapshotMember, VerifiedSnapshot, inspect};
+use crate::topology::{EtcdUrl, TopologyError, check_urls, refuse_duplicate_names};
+
+/// The time limit for a connection to a member.
+const PATIENCE: Duration = Duration::from_secs(1);
+
+/// Fails if a restore with these arguments would refuse. Blocks.
+#[cfg(feature = "backup")]
+pub(crate) fn check(
+    snapshot: &VerifiedSnapshot,
+    members: &[RestoreMember],
+    options: &RestoreOptions,
+) -> Result<(), RestoreError> {
+    let here = members_here(members, options)?;
+    check_cluster(snapshot, members, &here, options)?;
+    here.iter().try_for_each(|member| member.check_place(members, options))
+}
+
+/// Returns the members that this process restores, if all members can form a cluster.
+pub(super) fn members_here<'a>(
+    members: &'a [RestoreMember],
+    options: &RestoreOptions,
+) -> Result<Vec<&'a RestoreMember>, RestoreError> {
+    if members.is_empty() {
+        return Err(TopologyError::Empty.into());
+    }
+    refuse_duplicate_names(members.iter().map(|member| &member.name))?;
+    check_urls("peer_url", members.iter().map(|member| (&member.name, &member.peer_url)))?;
+    let here =
+        |member: &&RestoreMember| options.only.as_ref().is_none_or(|only| member.name == *only);
+    let here: Vec<_> = members.iter().filter(here).collect();
+    if let Some(only) = &options.only
+        && (here.is_empty() || options.began.is_none())
+    {
+        return Err(RestoreError::Alone { only: only.clone() });
+    }
+    Ok(here)
+}
+
+/// Refuses a minority, and returns an `etcdutl` that reads the snapshot.
+pub(super) fn check_cluster(
+    snapshot: &VerifiedSnapshot,
+    members: &[RestoreMember],
+    here: &[&RestoreMember],
+    options: &RestoreOptions,
+) -> Result<Etcdutl, RestoreError> {
+    // The members may have changed since the snapshot, so those in the old data count too.
+    let old = here.iter().filter_map(|it| inspect(&it.data_dir.join(MEMBER).join("snap/db")).ok());
+    for listed in std::iter::once(snapshot.members.clone()).chain(old.map(|old| old.members)) {
+        let others = left_out(&listed, members);
+        if !others.is_empty() && !options.others_are_gone {
+            return Err(RestoreError::Minority { others });
+        }
+    }
+    let etcdutl = Etcdutl::find(&options.etcdutl, options.process_group)?;
+    etcdutl.check_reads(snapshot)?;
+    Ok(etcdutl)
+}
+
+/// Returns the voters of the old cluster that are not restored, if only a minority is restored in its old place. A member
+/// with another name or URL is a copy.
+pub(super) fn left_out(old: &[SnapshotMember], members: &[RestoreMember]) -> Vec<String> {
+    let is_restored = |old: &SnapshotMember| {
+        let mut same = members.iter().filter(|member| old.name == member.name.as_str());
+        same.any(|member| old.peer_urls.iter().any(|url| member.peer_url.is_same_as(url)))
+    };
+    // Before 3.5.24, etcd may not store a promotion. So each learner that has ever started may be a voter.
+    let voters: Vec<_> = old.iter().filter(|old| !old.is_learner || !old.name.is_empty()).collect();
+    let mut others: Vec<_> = voters.iter().filter(|old| !is_restored(old)).collect();
+    others.sort_by_key(|other| &other.name);
+    if others.len() == voters.len() || members.len() >= quorum_size(voters.len()) {
+        return Vec::new();
+    }
+    others.into_iter().map(|other| other.name.clone()).collect()
+}
+
+/// Returns `true` if a process accepts connections at the URL.
+pub(crate) fn answers(url: &EtcdUrl) -> bool {
+    let addresses = (url.host(), url.port()).to_socket_addrs();
+    addresses.into_iter().flatten().any(|to| TcpStream::connect_timeout(&to, PATIENCE).is_ok())
+}
+
+impl RestoreMember {
+    pub(super) fn check_place(
+        &self,
+        members: &[Self],
+        options: &RestoreOptions,
+    ) -> Result<(), RestoreError> {
+        for directory in [&self.data_dir].into_iter().chain(&options.wal_dir) {
+            // A missing parent is a volume that is not mounted.
+            if let Some(parent) = directory.parent().filter(|parent| !parent.as_os_str().is_empty())
+            {
+                fs::metadata(parent).map_err(failed("create", directory))?;
+            }
+        }
+        self.check_stopped(MEMBER)?;
+        if options.wal_dir.is_none() {
+            self.check_log()?;
+        }
+        self.check_writer(members)
+    }
+
+    /// Makes sure that no etcd uses this directory. A running etcd locks its database.
+    pub(super) fn check_stopped(&self, directory: &str) -> Result<(), RestoreError> {
+        // If the files of a running etcd were deleted, its lock is invisible, but it still answers.
+        if answers(&self.peer_url) {
+            return Err(RestoreError::Running { data_dir: self.data_dir.clone() });
+        }
+        let path = self.data_dir.join(directory).join("snap/db");
+        let locked = match File::open(&path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+            opened => opened.map_err(failed("open", &path))?.try_lock(),
+        };
+        match locked {
+            Ok(()) => Ok(()),
+            Err(TryLockError::WouldBlock) => {
+                Err(RestoreError::Running { data_dir: self.data_dir.clone() })
+            }
+            Err(TryLockError::Error(error)) => Err(failed("lock", &path)(error)),
+        }
+    }
+
+    /// Makes sure that etcd will use the restored log.
+    fn check_log(&self) -> Result<(), RestoreError> {
+        let data_dir = &self.data_dir;
+        let has = |name: &str| data_dir.join(MEMBER).join(name).exists();
+        if has("snap/db") && !has("wal") {
+            return Err(RestoreError::LogElsewhere { data_dir: data_dir.clone() });
+        }
+        Ok(())
+    }
+
+    /// Makes sure that the old data are not those of another member. If two directories were exchanged, etcd would
+    /// start with the wrong id, and not find the others.
+    fn check_writer(&self, members: &[Self]) -> Result<(), RestoreError> {
+        let (member, data_dir) = (self.name.clone(), self.data_dir.clone());
+        let writer = writer_of(&data_dir.join(MEMBER));
+        let found = members.iter().find(|it| Some(it.name.as_str()) == writer.as_deref());
+        match found.map(|found| found.name.clone()) {
+            Some(found) if found != member => {
+                Err(RestoreError::Exchanged { data_dir, member, found })
+            }
+            _ => Ok(()),
+        }
+    }
+}
