@@ -182,6 +182,10 @@ impl Command {
                     // The JSON is a list of backups, so the spans are beside it.
                     recorded.spans.iter().for_each(note);
                     recorded.unusable.iter().for_each(|files| note(format!("warning: {files}")));
+                    let branches = store.branches(cluster).await?;
+                    if !branches.is_trivial() {
+                        note(branches);
+                    }
                     let is_good = flawed.is_empty() && recorded.is_whole();
                     Answer::new(rows(&backups), &backups, Exit::refused_unless(is_good))
                 };
@@ -308,10 +312,11 @@ async fn take_any(client: &Client, name: &str, store: &BackupStore) -> Result<An
 
 /// A scheduled job may discard the result, and keep only these lines.
 fn warn_of_loss(backup: &Backup) {
-    if let Some(loss) = backup.open_loss() {
+    let loss = backup.open_loss().map(ToString::to_string);
+    if let Some(loss) = loss.or_else(|| backup.open_deletion().map(ToString::to_string)) {
         let cluster = Printable::new(&backup.cluster);
         note(format!(
-            "warning: {loss}\n  hint: restore {cluster}, or run `hcpctl backup accept {cluster}`"
+            "warning: {loss}\n  hint: restore {cluster} with --at last-good, or run `hcpctl backup accept {cluster}`"
         ));
     }
 }

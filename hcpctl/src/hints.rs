@@ -3,8 +3,13 @@
 use std::fmt;
 
 use hcp::NextAction;
+use hcp::core::Printable;
 use hcp::etcd::backup::{BackupError, RestoreRefusal};
 use hcp::etcd::kube::SetRestoreError;
+use hcp::etcd::snapshot::RestoreError;
+
+const SAVE_SURVIVOR: &str = "to make a backup of the surviving member, add --save-survivor";
+const IGNORE_SURVIVOR: &str = "to restore the older data, add --ignore-survivor";
 
 /// Adds a line for each action that has a flag or a command.
 pub(crate) fn with_hints(message: impl fmt::Display, actions: &[NextAction]) -> String {
@@ -15,21 +20,43 @@ pub(crate) fn with_hints(message: impl fmt::Display, actions: &[NextAction]) -> 
 }
 
 /// Returns the flags that answer a refusal of `hcp-etcd`, or `None` for any other error.
-pub(crate) fn of_plain_restore(error: &anyhow::Error) -> Option<&'static [&'static str]> {
+pub(crate) fn of_plain_restore(error: &anyhow::Error) -> Option<Vec<String>> {
     let error = match error.downcast_ref() {
         Some(SetRestoreError::Backup(inner)) => inner,
         _ => error.downcast_ref()?,
     };
-    Some(match error {
+    let hints: &[&str] = match error {
         BackupError::DataLost(_) => &[
             "to use the newest data from before the loss, add --at last-good",
             "to keep the present data instead, run `hcpctl backup accept NAME`",
         ],
-        BackupError::Refused(refusal) => match **refusal {
-            RestoreRefusal::Survivor { .. } => &[
-                "to make a backup of the surviving member, add --save-survivor",
-                "to restore the older data, add --ignore-survivor",
+        BackupError::Restore(RestoreError::Minority { .. }) => {
+            &["if the other members can never start again, add --others-are-gone"]
+        }
+        BackupError::Restore(RestoreError::LogElsewhere { .. }) => {
+            &["to name the directory of the log, add --wal-dir DIRECTORY"]
+        }
+        BackupError::Refused(refusal) => match &**refusal {
+            RestoreRefusal::Survivor { follows_older_restore: true, .. } => &[
+                SAVE_SURVIVOR,
+                IGNORE_SURVIVOR,
+                "if the last restore has chosen too old data, add --at last-good --anew",
             ],
+            RestoreRefusal::Survivor { .. } => &[SAVE_SURVIVOR, IGNORE_SURVIVOR],
+            RestoreRefusal::NewerImport { backup, .. } => {
+                let named = format!(
+                    "to restore the import, replace any --at by --backup {} --anew; on hosts, do so on all of them",
+                    Printable::new(backup)
+                );
+                return Some(vec![named, IGNORE_SURVIVOR.to_owned()]);
+            }
+            RestoreRefusal::OtherDirectory { found, .. } => {
+                return Some(vec![format!(
+                    "to restore that directory, use --data-dir {}",
+                    found.display()
+                )]);
+            }
+            RestoreRefusal::RunIsOver { .. } => &["to start a new restore, leave out --run"],
             RestoreRefusal::OtherRestore { .. }
             | RestoreRefusal::DataChanged { .. }
             | RestoreRefusal::RestoredEarlier { .. }
@@ -43,7 +70,8 @@ pub(crate) fn of_plain_restore(error: &anyhow::Error) -> Option<&'static [&'stat
             _ => &[],
         },
         _ => return None,
-    })
+    };
+    Some(hints.iter().map(|hint| (*hint).to_owned()).collect())
 }
 
 fn hint(action: NextAction) -> Option<String> {

@@ -273,17 +273,8 @@ pub(crate) async fn find_or_fold(
     moment: Option<Moment>,
 ) -> Result<(BackupStore, Backup)> {
     let Some(moment) = moment else { return Ok((store.clone(), find(store, cluster, id).await?)) };
-    let choosing = async {
-        if moment != Moment::LastGood {
-            match store.fold_locally(cluster, moment).await {
-                // The newest backup may be the latest state.
-                Err(hcp::etcd::backup::BackupError::NotRecorded { .. })
-                    if moment == Moment::Latest => {}
-                fold => return fold.map(Into::into),
-            }
-        }
-        store.choose(cluster, &DataChoice::At(moment)).await
-    };
-    let chosen = during("folding", Box::pin(choosing)).await?;
+    let chosen =
+        during("folding", Box::pin(store.choose(cluster, &DataChoice::At(moment)))).await?;
+    chosen.warnings.iter().for_each(|warning| note(format!("warning: {warning}")));
     Ok((chosen.store, chosen.backup))
 }

@@ -68,7 +68,9 @@ impl Accept {
         let backups = listing(&store, &cluster).await?.backups;
         let newest = backups.iter().find(|backup| backup.imported.is_none());
         let loss = newest.and_then(Backup::open_loss);
-        let effect = match newest.filter(|_| loss.is_some()) {
+        let effect = match newest
+            .filter(|newest| loss.is_some() || newest.open_deletion().is_some())
+        {
             Some(newest) => {
                 format!(
                     "This backup becomes the default, and the last good backup is kept:\n{newest}"

@@ -56,6 +56,12 @@ pub(crate) struct Restore {
     /// Its data directory
     #[arg(long, value_name = "DIRECTORY", conflicts_with = "statefulset", help_heading = HOSTS)]
     data_dir: Option<PathBuf>,
+    /// The directory of its write-ahead log, if etcd has --wal-dir
+    #[arg(long, value_name = "DIRECTORY", conflicts_with = "statefulset", help_heading = HOSTS)]
+    wal_dir: Option<PathBuf>,
+    /// Restore a minority of the old members, because the other members can never start again
+    #[arg(long, conflicts_with = "statefulset", help_heading = HOSTS)]
+    others_are_gone: bool,
     /// All members as NAME=PEER-URL, with commas [default: those in the backup]
     #[arg(long, value_name = "MEMBERS", value_delimiter = ',', value_parser = peer, conflicts_with = "statefulset", help_heading = HOSTS)]
     initial_cluster: Vec<(MemberName, EtcdUrl)>,
@@ -82,6 +88,8 @@ impl Restore {
         let mut host = HostOptions::new(member, data_dir);
         (host.members, host.owner, host.run) =
             (self.initial_cluster.clone(), self.owner, self.run.clone());
+        host.wal_dir.clone_from(&self.wal_dir);
+        host.others_are_gone = self.others_are_gone;
         if self.save_survivor {
             let saving = async |store: &BackupStore| {
                 Ok(HostRestore::save_survivor(store, &self.name, &host).await?)
