@@ -161,34 +161,7 @@ impl Command {
             }
             Self::List { clusters, store } => {
                 let store = store.read()?;
-                let list = async |cluster: &str| {
-                    let Listing { backups, flawed, .. } = store.listing(cluster).await?;
-                    for entry in &flawed {
-                        note(format!("warning: {entry}"));
-                    }
-                    let recorded = store.recorded(cluster, &backups).await?;
-                    if backups.is_empty() && flawed.is_empty() {
-                        let has_segments =
-                            !recorded.spans.is_empty() || !recorded.unusable.is_empty();
-                        if clusters.name().is_some() && !has_segments {
-                            require_cluster(kube, cluster).await?;
-                        }
-                        note(format!("the store has no backup of {cluster}"));
-                    } else if backups.is_empty() {
-                        note(
-                            "no backup is usable; before you delete one, check your keys and this program's version",
-                        );
-                    }
-                    // The JSON is a list of backups, so the spans are beside it.
-                    recorded.spans.iter().for_each(note);
-                    recorded.unusable.iter().for_each(|files| note(format!("warning: {files}")));
-                    let branches = store.branches(cluster).await?;
-                    if !branches.is_trivial() {
-                        note(branches);
-                    }
-                    let is_good = flawed.is_empty() && recorded.is_whole();
-                    Answer::new(rows(&backups), &backups, Exit::refused_unless(is_good))
-                };
+                let list = async |cluster: &str| list(&store, cluster, &clusters, kube).await;
                 each_stored(&clusters, &store, kube, output, list).await
             }
             Self::Drill { clusters, backup, at, programs, store } => {
@@ -261,6 +234,39 @@ impl Save {
         ));
         Ok(())
     }
+}
+
+async fn list(
+    store: &BackupStore,
+    cluster: &str,
+    clusters: &Selection,
+    kube: &Kube,
+) -> Result<Answer> {
+    let Listing { backups, flawed, .. } = store.listing(cluster).await?;
+    for entry in &flawed {
+        note(format!("warning: {entry}"));
+    }
+    let recorded = store.recorded(cluster, &backups).await?;
+    if backups.is_empty() && flawed.is_empty() {
+        let has_segments = !recorded.spans.is_empty() || !recorded.unusable.is_empty();
+        if clusters.name().is_some() && !has_segments {
+            require_cluster(kube, cluster).await?;
+        }
+        note(format!("the store has no backup of {cluster}"));
+    } else if backups.is_empty() {
+        note(
+            "no backup is usable; before you delete one, check your keys and this program's version",
+        );
+    }
+    // The JSON is a list of backups, so the spans are beside it.
+    recorded.spans.iter().for_each(note);
+    recorded.unusable.iter().for_each(|files| note(format!("warning: {files}")));
+    let branches = store.branches(cluster).await?;
+    if !branches.is_trivial() {
+        note(branches);
+    }
+    let is_good = flawed.is_empty() && recorded.is_whole();
+    Answer::new(rows(&backups), &backups, Exit::refused_unless(is_good))
 }
 
 /// Fails unless the `HostedCluster` exists. An empty list for a misspelt name would look like a

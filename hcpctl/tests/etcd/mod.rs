@@ -1,8 +1,10 @@
 //! Runs `hcpctl etcd` and `hcpctl backup` on real members that these tests start.
 
+mod histories;
 mod hosts;
 mod losses;
 mod months;
+mod plans;
 mod restores;
 mod shared;
 mod stateful_set;

@@ -1,0 +1,97 @@
+//! The plan of a restore on a host refuses whatever its run would refuse, with a hint that works.
+
+use std::fs;
+use std::os::unix::fs::chown;
+
+use etcd_client::{AlarmAction, AlarmOptions, AlarmType, MemberAddOptions};
+
+use super::histories::{Host, RESTORE, id_in};
+use super::hosts::{Hosts, printed, put};
+
+fn dry_run(flags: &str) -> String {
+    format!("{} {flags}", RESTORE.replace("--yes", "--dry-run"))
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_directory_that_is_one_level_off_is_refused() {
+    let mut host = Host::with_keys(3).await;
+    host.take();
+    host.stop().await;
+    for wrong in [".", "m0/member", "m0/default"] {
+        let flag = format!("--data-dir {wrong}");
+        let refusal = host.hosts.run(&dry_run("--owner 0:0").replace("--data-dir m0", &flag), 1);
+        host.hosts
+            .run(&RESTORE.replace("--data-dir m0", printed(&refusal, "that directory, use ")), 0);
+    }
+    assert_eq!(host.start().await, 3);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_next_backup_says_if_etcd_does_not_serve_the_restored_data() {
+    let mut host = Host::with_keys(3).await;
+    host.take();
+    host.stop().await;
+    let plan = host.hosts.run(&RESTORE.replace("--data-dir m0", "--data-dir m1"), 0);
+    assert!(plan.contains("No old data were found"));
+    host.start().await;
+    assert!(host.take().contains("does not serve the restored data"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_log_in_its_own_directory_is_replaced() {
+    let mut hosts = Hosts::new();
+    fs::create_dir(hosts.path("logs")).unwrap();
+    chown(hosts.path("logs"), Some(hosts.owner.0), Some(hosts.owner.1)).unwrap();
+    hosts.start(0, 1, "--wal-dir=logs/wal");
+    put(&mut hosts.client(0).await, 0..1).await;
+    let backup = format!("--backup {}", id_in(&hosts.run("backup take main ETCD", 0)));
+    for _ in 0..2 {
+        let mut etcd = hosts.client(0).await;
+        etcd.delete("key/0000", None).await.unwrap();
+        etcd.defragment().await.unwrap();
+        hosts.stop_all();
+        let refusal = hosts.run(&dry_run(&backup), 1);
+        let flag = printed(&refusal, "of the log, add ").replace("DIRECTORY", "logs/wal");
+        assert!(hosts.run(&format!("{RESTORE} {backup} {flag}"), 0).contains("logs/wal/old-"));
+        hosts.start(0, 1, "--wal-dir=logs/wal");
+        assert_eq!(hosts.client(0).await.get("key/0000", None).await.unwrap().count(), 1);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_remaining_host_is_restored_under_its_name() {
+    let mut hosts = Hosts::new();
+    let etcd = hosts.start_all(3).await;
+    let mut host = Host { hosts, etcd };
+    put(&mut host.etcd, 0..3).await;
+    host.take();
+    host.stop().await;
+    let alone = format!("--initial-cluster m0={}", host.hosts.peer_url(0));
+    let refusal = host.hosts.run(&dry_run(&alone), 1);
+    host.restore(&alone, 1);
+    assert!(!host.hosts.path("store/main/000001.restore").exists());
+    host.restore(&format!("{alone} {}", printed(&refusal, "start again, add ")), 0);
+    assert_eq!(host.start().await, 3);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_plan_names_a_learner_and_an_alarm() {
+    let mut host = Host::with_keys(1).await;
+    let learner = Some(MemberAddOptions::new().with_is_learner());
+    host.etcd.member_add([host.hosts.peer_url(1)], learner).await.unwrap();
+    host.hosts.start(1, 2, "--initial-cluster-state=existing");
+    let has_started = async || {
+        let list = host.etcd.clone().member_list().await.ok()?;
+        list.members().iter().any(|member| member.name() == "m1").then_some(())
+    };
+    Box::pin(hcp_testkit::eventually("the learner", super::hosts::PATIENCE, has_started))
+        .await
+        .unwrap();
+    let mut options = AlarmOptions::new();
+    options.with_member(host.etcd.status().await.unwrap().leader());
+    host.etcd.alarm(AlarmAction::Activate, AlarmType::Nospace, Some(options)).await.unwrap();
+    host.take();
+    host.wipe();
+    let plan = host.hosts.run(&dry_run(""), 0);
+    assert!(plan.contains("m1 is a learner") && plan.contains("have an alarm"));
+}
