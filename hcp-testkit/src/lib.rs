@@ -7,6 +7,7 @@
 //! | --- | --- |
 //! | start etcd, and damage a member | [`EtcdCluster`] |
 //! | prove that no write is lost | [`Writer`] |
+//! | judge backups and restores on generated days | [`days`] |
 //! | start an API server, and disturb requests | [`KubeEnv`], [`faulty_client`] |
 //! | stand in for HyperShift | [`played`] |
 //! | run the real operators, or real kubelets | [`hypershift`], [`RealNodes`] |
@@ -55,6 +56,8 @@ mod changes;
 mod client;
 mod cluster;
 mod damage;
+#[cfg(feature = "s3")]
+pub mod days;
 mod error;
 mod eventually;
 mod extent;

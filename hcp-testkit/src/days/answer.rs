@@ -1,0 +1,128 @@
+//! [`Answer`]: the output of a command, read as a person reads it.
+
+use super::{Choice, Host};
+
+/// The result of a command.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Answer {
+    /// `true` for the exit code 0.
+    pub is_success: bool,
+    /// Standard output and standard error.
+    pub text: String,
+}
+
+/// The data that a plan names.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct NamedData {
+    pub(super) revision: u64,
+    pub(super) keys: usize,
+}
+
+/// One action that a hint asks for.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum Advice {
+    Choose(Choice),
+    Anew,
+    SaveSurvivor,
+    IgnoreSurvivor,
+    OthersAreGone,
+    ListMembers,
+    Accept,
+}
+
+impl Answer {
+    pub(super) fn named_data(&self) -> Option<NamedData> {
+        let mut words = words(self.line("data: ")?.split_once("revision ")?.1);
+        Some(NamedData { revision: words.next()?.parse().ok()?, keys: words.next()?.parse().ok()? })
+    }
+
+    /// Returns the hosts in the line with this label, in ascending order.
+    pub(super) fn hosts(&self, label: &str) -> Vec<Host> {
+        let words = words(self.line(label).unwrap_or_default());
+        let mut hosts: Vec<_> =
+            words.filter_map(|word| word.strip_prefix('m')?.parse().ok()).collect();
+        hosts.sort_unstable();
+        hosts
+    }
+
+    /// Returns the warnings. The remark that a backup has no keys says nothing about other data.
+    pub(super) fn warnings(&self) -> impl Iterator<Item = &str> {
+        let lines = self.text.lines().map(str::trim_start);
+        lines
+            .filter(|line| line.starts_with("warning:") || line.starts_with("WARNING:"))
+            .filter(|line| !line.starts_with("warning: no keys"))
+    }
+
+    /// Returns `true` if the product says that it cannot tell whether some data continue other data.
+    pub(super) fn has_doubt(&self) -> bool {
+        self.text.contains("not proved")
+    }
+
+    /// Returns the actions of each hint.
+    pub(super) fn hints(&self) -> Vec<Vec<Advice>> {
+        let lines = self.text.lines().map(str::trim_start);
+        let hints = lines.filter(|line| line.starts_with("hint:") || line.starts_with("next:"));
+        hints.map(|hint| self.advice(hint)).filter(|advice| !advice.is_empty()).collect()
+    }
+
+    fn advice(&self, hint: &str) -> Vec<Advice> {
+        let replacement = hint.split_once("replace ").and_then(|(_, rest)| rest.split_once(" by "));
+        let added: Vec<_> = words(replacement.map_or(hint, |(_, new)| new)).chain([""]).collect();
+        let advice = added.windows(2).filter_map(|pair| {
+            Some(match (pair[0], pair[1]) {
+                ("--at", "last-good") => Advice::Choose(Choice::LastGood),
+                ("--at", "latest") => Advice::Choose(Choice::Latest),
+                ("--at", number) => Advice::Choose(Choice::Revision(number.parse().ok()?)),
+                ("--backup", "ID") => {
+                    let id = words(&self.text).find(|word| word.contains("Z-"))?;
+                    Advice::Choose(Choice::Backup(id.to_owned()))
+                }
+                ("--backup", id) => Advice::Choose(Choice::Backup(id.to_owned())),
+                ("--anew", _) => Advice::Anew,
+                ("--save-survivor", _) => Advice::SaveSurvivor,
+                ("--ignore-survivor", _) => Advice::IgnoreSurvivor,
+                ("--others-are-gone", _) => Advice::OthersAreGone,
+                ("--initial-cluster", _) => Advice::ListMembers,
+                ("backup", "accept") => Advice::Accept,
+                _ => return None,
+            })
+        });
+        advice.collect()
+    }
+
+    fn line(&self, label: &str) -> Option<&str> {
+        self.text.lines().find_map(|line| line.strip_prefix(label))
+    }
+}
+
+fn words(text: &str) -> impl Iterator<Item = &str> {
+    let words = text.split([' ', '\n', ',', ';', '=', '`', '"']);
+    words.map(|word| word.trim_end_matches(['.', ':'])).filter(|word| !word.is_empty())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn answer(text: &str) -> Answer {
+        Answer { is_success: true, text: text.to_owned() }
+    }
+
+    #[test]
+    fn a_general_remark_is_no_warning() {
+        let plan = answer(
+            "data: main at noon: revision 7, 1 key, 0 MB\n  warning: no keys\n\
+             members: m2=http://a:1,m0=http://b:1\nAll later writes are lost.",
+        );
+        assert_eq!(plan.named_data(), Some(NamedData { revision: 7, keys: 1 }));
+        assert_eq!(plan.hosts("members: "), [0, 2]);
+        assert_eq!(plan.warnings().count(), 0);
+    }
+
+    #[test]
+    fn a_replaced_flag_is_no_advice() {
+        let saved =
+            answer("next: replace --save-survivor and any --at by --backup b --anew; do so");
+        assert_eq!(saved.hints(), [[Advice::Choose(Choice::Backup("b".to_owned())), Advice::Anew]]);
+    }
+}

@@ -1,0 +1,149 @@
+//! The disasters, and the restores that follow them.
+
+use super::play::{Play, Played};
+use super::routine::FIRST_KEYS;
+use super::{
+    BIRTH_KEY, Change, Choice, Command, DiskAction, Event, FaultKind, LEASED_KEYS, Mode, Restore,
+    World,
+};
+
+impl<W: World> Play<'_, W> {
+    pub(super) fn start_empty(&mut self) -> Played {
+        self.on_disks(&self.hosts.clone(), DiskAction::Wipe)?;
+        self.judge.ledger.begin_empty(self.world.now());
+        self.start()?;
+        if self.settings.is_kubernetes {
+            // Kubernetes writes the key after some minutes, so at another revision in each history.
+            (0..self.judge.disasters).try_for_each(|_| self.put(1))?;
+            self.put(BIRTH_KEY)?;
+        }
+        Ok(())
+    }
+
+    /// Leaves etcd stopped.
+    pub(super) fn copy_disks(&mut self) -> Played {
+        self.stop()?;
+        self.copied = Some(self.judge.ledger.head());
+        self.on_disks(&self.hosts.clone(), DiskAction::Copy)
+    }
+
+    fn start_from_copies(&mut self) -> Played {
+        let state =
+            self.copied.take().ok_or_else(|| FaultKind::SetUp.because("no disk is copied"))?;
+        self.stop()?;
+        self.on_disks(&self.hosts.clone(), DiskAction::PutBack)?;
+        self.judge.ledger.return_to(state, self.world.now());
+        self.start()
+    }
+
+    /// etcd goes on with bad data.
+    pub(super) fn lose_data(&mut self, cause: Event) -> Played {
+        self.judge.open_loss(cause);
+        match cause {
+            Event::MassDelete => self.change(&Change::Delete(BIRTH_KEY + 1..LEASED_KEYS.end)),
+            Event::RolledBack => self.start_from_copies(),
+            Event::VolumesLate => self.copy_disks().and_then(|()| self.start_empty()),
+            _ => self.stop().and_then(|()| self.start_empty()),
+        }
+    }
+
+    pub(super) fn mount_volumes(&mut self) -> Played {
+        self.start_from_copies()?;
+        self.judge.loss = None;
+        Ok(())
+    }
+
+    /// etcd stops, and the user restores it.
+    pub(super) fn crash(&mut self, cause: Event) -> Played {
+        self.judge.disasters += 1;
+        if self.hosts.len() == 3 && self.dice.percent(25) {
+            let lagging = self.dice.pick(&self.hosts);
+            self.stop_hosts(&[lagging])?;
+            self.write_some()?;
+        }
+        self.stop()?;
+        let hosts = self.dice.shuffled(&self.hosts);
+        match cause {
+            Event::Wiped => self.on_disks(&hosts, DiskAction::Wipe)?,
+            Event::MajorityWiped => self.on_disks(&hosts[..=hosts.len() / 2], DiskAction::Wipe)?,
+            Event::Corrupted => self.on_disks(&hosts, DiskAction::Corrupt)?,
+            Event::HostsGone => {
+                let gone = &hosts[..=self.dice.below(hosts.len())];
+                self.on_disks(gone, DiskAction::Wipe)?;
+                // The protector needs other endpoints if the host that it has always known is gone.
+                if gone.contains(&self.hosts[0]) {
+                    self.protect(false)?;
+                }
+                self.hosts.retain(|host| !gone.contains(host));
+            }
+            _ => {}
+        }
+        if self.hosts.is_empty() {
+            self.hosts.push(self.next_host);
+            self.next_host += 1;
+            self.on_disks(&self.hosts.clone(), DiskAction::Wipe)?;
+        }
+        let knows_of_loss = self.judge.loss.is_some() && self.dice.percent(60);
+        let choice = if knows_of_loss { Choice::LastGood } else { Choice::Latest };
+        self.recover(Restore { choice, ..Restore::default() })
+    }
+
+    pub(super) fn restore_wrong_first(&mut self) -> Played {
+        if self.judge.outdated_backups().is_empty() {
+            self.write_some()?;
+            self.back_up()?;
+        }
+        self.stop()?;
+        // Without a protector, no retention deletes the backup before the user names it.
+        let was_protected = self.is_protected;
+        self.protect(false)?;
+        self.look()?;
+        let outdated = self.judge.outdated_backups();
+        if outdated.is_empty() {
+            self.judge.disasters += 1;
+            return self.recover(Restore::default());
+        }
+        self.judge.open_loss(Event::RestoreWrongFirst);
+        let choice = Choice::Backup(self.dice.pick(&outdated));
+        self.restore(Restore { choice, ..Restore::default() })?;
+        self.protect(was_protected)?;
+        if self.dice.percent(50) {
+            self.write_some()?;
+        }
+        if self.dice.percent(50) {
+            self.run(&Command::Take)?;
+            self.prune()?;
+        }
+        self.stop()?;
+        self.judge.disasters += 1;
+        self.recover(Restore { choice: Choice::LastGood, anew: true, ..Restore::default() })
+    }
+
+    /// The user goes on with the result of this restore, whatever it is.
+    fn recover(&mut self, flags: Restore) -> Played {
+        self.restore(flags)?;
+        self.judge.close_loss();
+        if self.application_keys().len() < FIRST_KEYS / 2 { self.install() } else { Ok(()) }
+    }
+
+    fn restore(&mut self, flags: Restore) -> Played {
+        self.copied = None;
+        self.look()?;
+        let attempt = self.follow_hints(flags)?;
+        let started = self.world.now();
+        self.world.start(&self.hosts)?;
+        let served: Result<Vec<_>, _> =
+            self.hosts.iter().map(|host| self.world.read(*host)).collect();
+        let served = served.map_err(|error| FaultKind::FalseSuccess.because(error))?;
+        self.judge.check_restore(&attempt, &served, started)
+    }
+
+    /// Plans a restore when the store has everything.
+    pub(super) fn rehearse(&mut self) -> Played {
+        self.stop()?;
+        let flags = Restore { members: self.hosts.clone(), ..Restore::default() };
+        let plan = self.run(&Command::Restore(self.hosts[0], Mode::Plan, flags))?;
+        self.judge.check_rehearsal(&plan);
+        Ok(())
+    }
+}

@@ -1,0 +1,61 @@
+//! [`Holdings`]: the states of the ledger that the files of a store can give back.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::ledger::{Ledger, StateId};
+use super::{Inventory, StoredBackup};
+
+#[derive(Debug, Default)]
+pub(super) struct Holdings {
+    pub(super) backups: Vec<(StoredBackup, StateId)>,
+    /// The last write of each state that a backup has, or that segments reach from a backup.
+    pub(super) writes: BTreeSet<StateId>,
+}
+
+impl Holdings {
+    /// `survivors` has the state of each saved survivor. An error names a file that fits no state.
+    pub(super) fn of(
+        inventory: &Inventory,
+        ledger: &Ledger,
+        survivors: &BTreeMap<String, StateId>,
+    ) -> Result<Self, String> {
+        let mut holdings = Self::default();
+        for backup in &inventory.backups {
+            let state = survivors.get(&backup.id).copied();
+            let state = state.or_else(|| ledger.locate(backup.time?, backup.revision));
+            let state = state.ok_or_else(|| format!("{backup:?}"))?;
+            holdings.backups.push((backup.clone(), state));
+            holdings.writes.extend(ledger[state].last_write);
+        }
+        let mut recorded = BTreeSet::new();
+        for segment in &inventory.segments {
+            let end = ledger.locate(segment.time, segment.last);
+            let line = ledger.line(end.ok_or_else(|| format!("{segment:?}"))?);
+            let states = line.take_while(|id| ledger[*id].contents.revision >= segment.first);
+            recorded.extend(states.filter(|id| ledger[*id].last_write == Some(*id)));
+        }
+        for write in recorded {
+            let Some(parent) = ledger[write].parent else { continue };
+            let has_base = match ledger[parent].last_write {
+                Some(previous) => holdings.writes.contains(&previous),
+                None => holdings.backups.iter().any(|(_, state)| *state == parent),
+            };
+            holdings.writes.extend(has_base.then_some(write));
+        }
+        Ok(holdings)
+    }
+
+    /// Returns the newest stored write among a state and its ancestors.
+    pub(super) fn newest_towards(&self, state: StateId, ledger: &Ledger) -> Option<StateId> {
+        ledger.line(state).find(|id| self.writes.contains(id))
+    }
+
+    pub(super) fn has(&self, state: StateId, ledger: &Ledger) -> bool {
+        ledger[state].last_write.is_none_or(|write| self.writes.contains(&write))
+    }
+
+    /// Returns the time of the newest backup of a running etcd.
+    pub(super) fn last_taken(&self) -> Option<jiff::Timestamp> {
+        self.backups.iter().filter_map(|(backup, _)| backup.time).max()
+    }
+}

@@ -1,0 +1,139 @@
+//! The invariants of a restore: etcd serves the data of the plan, and nothing is lost in silence.
+
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
+
+use super::Judge;
+use crate::days::answer::NamedData;
+use crate::days::ledger::StateId;
+use crate::days::{Answer, Choice, Contents, Fault, FaultKind, Host};
+
+/// A restore that the product has called complete.
+#[derive(Debug)]
+pub(in crate::days) struct Attempt {
+    /// The data that the user has asked for at first.
+    pub(in crate::days) wish: Choice,
+    /// The data to which the hints have led.
+    pub(in crate::days) choice: Choice,
+    /// The answers of the successful runs on each host.
+    pub(in crate::days) answers: BTreeMap<Host, Vec<Answer>>,
+}
+
+impl Judge {
+    /// `served` has the contents of each member. The restored state becomes the head of the ledger.
+    pub(in crate::days) fn check_restore(
+        &mut self,
+        attempt: &Attempt,
+        served: &[Contents],
+        started: Timestamp,
+    ) -> Result<(), Fault> {
+        let restored = self.identify(attempt, served)?;
+        self.transcript.push(format!("etcd serves {}", self.ledger.describe(restored)));
+        if let Some(state) = self.given_up.take().filter(|it| self.ledger.descends(*it, restored)) {
+            self.ledger.return_to(state, started);
+        }
+        let named = Some(self.name_of(restored));
+        let answers = attempt.answers.values().flatten();
+        let plans: Vec<_> = answers.filter(|plan| plan.named_data() == named).collect();
+        if !matches!(attempt.wish, Choice::Backup(_)) {
+            let has_doubt = self.has_compacted && plans.iter().any(|plan| plan.has_doubt());
+            self.check_choice(attempt, restored, has_doubt);
+        }
+        if plans.iter().all(|plan| plan.warnings().next().is_none()) {
+            self.check_nothing_is_left(restored, &served[0]);
+        }
+        self.ledger.begin(Some(restored), served[0].clone(), started);
+        self.disks.clear();
+        self.restores += 1;
+        // A restore compacts the history.
+        self.has_compacted = true;
+        Ok(())
+    }
+
+    /// Returns the state that all plans have named, and that all members serve.
+    fn identify(&self, attempt: &Attempt, served: &[Contents]) -> Result<StateId, Fault> {
+        let plans = attempt.answers.values().map(|answers| answers.last()?.named_data());
+        let plans: Vec<_> = plans.collect();
+        let found = self.ledger.find(|state| {
+            let named = NamedData { revision: state.revision, keys: state.data.len() };
+            plans.iter().all(|plan| *plan == Some(named)) && state.data == served[0].data
+        });
+        found.filter(|_| served.iter().all(|member| *member == served[0])).ok_or_else(|| {
+            let describe = |member: &Contents| {
+                let state = self.ledger.find(|state| state.data == member.data);
+                state.map_or_else(|| format!("{member:?}"), |state| self.ledger.describe(state))
+            };
+            let served: Vec<_> = served.iter().map(describe).collect();
+            FaultKind::FalseSuccess
+                .because(format!("the plans name {plans:?}, but the members serve {served:?}"))
+        })
+    }
+
+    /// A warning does not excuse bad data if the product could know the good ones.
+    fn check_choice(&mut self, attempt: &Attempt, restored: StateId, has_doubt: bool) {
+        let Some(best) = self.holdings.newest_towards(self.good(), &self.ledger) else { return };
+        let is_reported = self.loss.is_some_and(|loss| loss.is_reported);
+        let keeps_deletion = self.is_after_deletion(restored)
+            && [&attempt.wish, &attempt.choice].contains(&&Choice::LastGood);
+        if self.ledger.includes(restored, best) && !keeps_deletion {
+            return;
+        }
+        // A named backup may be older than the recording. Its plan must warn of that.
+        let is_bad = !self.ledger.includes(self.good(), restored);
+        let kind = match attempt.choice {
+            Choice::Latest | Choice::LastGood if is_reported || !has_doubt => {
+                FaultKind::WrongChoice
+            }
+            Choice::Backup(_) | Choice::Revision(_) if is_reported && is_bad => {
+                FaultKind::HarmfulHint
+            }
+            _ => return,
+        };
+        let restored = self.ledger.describe(restored);
+        let best = self.ledger.describe(best);
+        self.report(
+            kind,
+            format!("{:?} gives {restored}, but the store has {best}", attempt.choice),
+        );
+    }
+
+    fn check_nothing_is_left(&mut self, restored: StateId, served: &Contents) {
+        let ledger = &self.ledger;
+        let heads = [self.good(), ledger.head()].into_iter();
+        let stored = heads.filter_map(|head| self.holdings.newest_towards(head, ledger));
+        let stored = stored.map(|state| ("the store".to_owned(), state));
+        let on_disks = self.disks.iter().map(|(host, state)| (format!("m{host}"), *state));
+        let left = stored.chain(on_disks).find(|(_, state)| !ledger.includes(restored, *state));
+        let writes = left.map(|(place, state)| format!("{place} has {}", ledger.describe(state)));
+
+        let backups = self.holdings.backups.iter().map(|(_, state)| *state);
+        let newest = backups.filter(|state| ledger.is_same_cluster(self.good(), *state)).max();
+        let user = newest.and_then(|id| ledger[id].contents.users.difference(&served.users).next());
+        if let Some(left) = writes.or_else(|| Some(format!("a backup has the user {}", user?))) {
+            let text =
+                format!("{} is restored without a warning, but {left}", ledger.describe(restored));
+            self.report(FaultKind::SilentLoss, text);
+        }
+    }
+
+    /// Checks the plan of a default restore at a time when the store has all writes.
+    pub(in crate::days) fn check_rehearsal(&mut self, plan: &Answer) {
+        let head = self.ledger.head();
+        let may_doubt = self.has_compacted && !self.is_plain_day();
+        let warning = plan.warnings().find(|line| !(may_doubt && line.contains("not proved")));
+        if !plan.is_success {
+            self.report(FaultKind::NoRestore, &plan.text);
+        } else if plan.named_data() != Some(self.name_of(head)) {
+            let text = format!("the store has {}:\n{}", self.ledger.describe(head), plan.text);
+            self.report(FaultKind::WrongChoice, text);
+        } else if let Some(warning) = warning.filter(|_| self.disasters == 0) {
+            self.report(FaultKind::FalseAlarm, warning);
+        }
+    }
+
+    fn name_of(&self, state: StateId) -> NamedData {
+        let contents = &self.ledger[state].contents;
+        NamedData { revision: contents.revision, keys: contents.data.len() }
+    }
+}

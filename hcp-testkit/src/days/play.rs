@@ -1,0 +1,199 @@
+//! [`Play`]: a day in progress. Each action goes to the world and to the judge.
+
+use super::dice::Dice;
+use super::judge::Judge;
+use super::ledger::StateId;
+use super::{
+    Answer, Change, Command, Day, DiskAction, Event, Fault, FaultKind, Host, Readiness, Report,
+    Settings, World,
+};
+
+/// An error is a fault after which the day cannot go on.
+pub(super) type Played<T = ()> = Result<T, Fault>;
+
+pub(super) struct Play<'a, W> {
+    pub(super) world: &'a mut W,
+    pub(super) settings: Settings,
+    pub(super) judge: Judge,
+    pub(super) dice: Dice,
+    /// The hosts of the cluster, in ascending order.
+    pub(super) hosts: Vec<Host>,
+    pub(super) next_host: Host,
+    /// The state in the copies of the disks.
+    pub(super) copied: Option<StateId>,
+    pub(super) is_protected: bool,
+}
+
+impl Day {
+    /// Plays the day in a new world that has its settings.
+    pub fn play(&self, world: &mut impl World) -> Report {
+        let mut play = Play {
+            world,
+            settings: self.settings,
+            judge: Judge::default(),
+            dice: Dice(self.seed),
+            hosts: (0..self.settings.members).collect(),
+            next_host: self.settings.members,
+            copied: None,
+            is_protected: false,
+        };
+        if let Err(fault) = play.all(self) {
+            play.judge.report(fault.kind, fault.text);
+        }
+        let Judge { faults, restores, transcript, .. } = play.judge;
+        Report { day: self.clone(), faults, restores, transcript }
+    }
+}
+
+impl<W: World> Play<'_, W> {
+    fn all(&mut self, day: &Day) -> Played {
+        self.announce("the morning".to_owned());
+        self.start_empty()?;
+        self.install()?;
+        self.store_everything()?;
+        for step in &day.steps {
+            self.dice = Dice(step.seed);
+            self.announce(format!("{}:{:?}", step.number, step.event));
+            self.event(step.event)?;
+            self.look()?;
+        }
+        self.dice = Dice(day.seed);
+        self.announce("the evening".to_owned());
+        if self.judge.loss.is_some() {
+            self.event(Event::Restore)?;
+        }
+        self.store_everything()?;
+        self.rehearse()
+    }
+
+    fn event(&mut self, event: Event) -> Played {
+        if !self.is_possible(event) {
+            self.judge.transcript.push("this event cannot happen now".to_owned());
+            return Ok(());
+        }
+        match event {
+            Event::Write => self.write_some(),
+            Event::ReplaceKeys => self.replace_keys(),
+            Event::Reinstall => self.install(),
+            Event::Overtake => self.overtake(),
+            Event::LeasesEnd => self.end_leases(),
+            Event::Compact => self.compact(),
+            Event::Backup => self.back_up(),
+            Event::Prune => self.prune(),
+            Event::Inspect => self.inspect(),
+            Event::QuietWeek => self.week(false),
+            Event::BusyWeek => self.week(true),
+            Event::AddUser => self.add_user(),
+            Event::ChangeMembers => self.change_members(),
+            Event::RestartEtcd => self.stop().and_then(|()| self.start()),
+            Event::KillProtector => self.protect(false),
+            Event::Settle => self.settle(),
+            Event::CopyDisks => self.copy_disks().and_then(|()| self.start()),
+            Event::Emptied | Event::RolledBack | Event::VolumesLate | Event::MassDelete => {
+                self.lose_data(event)
+            }
+            Event::VolumesBack => self.mount_volumes(),
+            Event::Accept => self.back_up().and_then(|()| self.accept()),
+            Event::RestoreWrongFirst => self.restore_wrong_first(),
+            Event::Restore
+            | Event::Wiped
+            | Event::MajorityWiped
+            | Event::Corrupted
+            | Event::HostsGone => self.crash(event),
+        }
+    }
+
+    /// A shrunk day can lack the event that has prepared another one.
+    fn is_possible(&self, event: Event) -> bool {
+        let cause = self.judge.loss.map(|loss| loss.cause);
+        match event {
+            Event::Emptied
+            | Event::VolumesLate
+            | Event::CopyDisks
+            | Event::ChangeMembers
+            | Event::AddUser
+            | Event::LeasesEnd
+            | Event::Inspect => cause.is_none(),
+            Event::RolledBack => cause.is_none() && self.copied.is_some(),
+            Event::MassDelete => cause.is_none() && self.judge.has_many_stored_keys(),
+            Event::Reinstall => cause != Some(Event::MassDelete),
+            Event::VolumesBack => cause == Some(Event::VolumesLate),
+            Event::Accept => cause.is_some(),
+            _ => true,
+        }
+    }
+
+    fn announce(&mut self, step: String) {
+        self.judge.transcript.push(format!("== {step}, at {:.3}", self.world.now()));
+        self.judge.step = step;
+    }
+
+    pub(super) fn change(&mut self, change: &Change) -> Played {
+        self.world.change(change)?;
+        self.judge.ledger.record(change, self.world.now());
+        Ok(())
+    }
+
+    pub(super) fn run(&mut self, command: &Command) -> Played<Answer> {
+        let answer = self.world.run(command)?;
+        let end = if answer.is_success { "" } else { "\n(failed)" };
+        self.judge.transcript.push(format!("$ {command:?}\n{}{end}", answer.text.trim_end()));
+        Ok(answer)
+    }
+
+    /// Shows the protector and the store to the judge.
+    pub(super) fn look(&mut self) -> Played<Readiness> {
+        let asked = self.world.now();
+        let readiness =
+            if self.is_protected { self.world.readiness()? } else { Readiness::default() };
+        self.judge.check_store(&self.world.inventory()?)?;
+        self.judge.check_protector(&readiness, asked);
+        Ok(readiness)
+    }
+
+    pub(super) fn protect(&mut self, is_on: bool) -> Played {
+        if self.settings.has_protector && self.is_protected != is_on {
+            self.is_protected = is_on;
+            self.world.protect(is_on)?;
+        }
+        Ok(())
+    }
+
+    /// Starts all members, which must then have the present state of the ledger.
+    pub(super) fn start(&mut self) -> Played {
+        self.world.start(&self.hosts)?;
+        self.judge.disks.clear();
+        for host in &self.hosts {
+            let found = self.world.read(*host)?;
+            let expected = self.judge.ledger.present();
+            if found != *expected {
+                return Err(
+                    FaultKind::SetUp.because(format!("m{host} has {found:?}, not {expected:?}"))
+                );
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn stop(&mut self) -> Played {
+        self.look()?;
+        self.stop_hosts(&self.hosts.clone())
+    }
+
+    pub(super) fn stop_hosts(&mut self, hosts: &[Host]) -> Played {
+        self.world.stop(hosts)?;
+        let head = self.judge.ledger.head();
+        for host in hosts {
+            self.judge.disks.entry(*host).or_insert(head);
+        }
+        Ok(())
+    }
+
+    pub(super) fn on_disks(&mut self, hosts: &[Host], action: DiskAction) -> Played {
+        for host in hosts {
+            self.world.disk(*host, action)?;
+            self.judge.disks.remove(host);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,114 @@
+//! The user of `etcd restore`, who trusts every hint.
+
+use std::collections::BTreeMap;
+
+use super::answer::Advice;
+use super::judge::Attempt;
+use super::play::{Play, Played};
+use super::{Answer, Command, FaultKind, Host, Mode, Pause, Restore, World};
+
+/// The number of visits to hosts after which the user gives up.
+const VISITS: usize = 30;
+
+impl<W: World> Play<'_, W> {
+    /// Goes from host to host until a command says that all members are restored.
+    pub(super) fn follow_hints(&mut self, mut flags: Restore) -> Played<Attempt> {
+        let wish = flags.choice.clone();
+        let mut host = self.dice.pick(&self.hosts);
+        let mut answers = BTreeMap::new();
+        let mut planned = None;
+        let mut repeats = self.dice.percent(30);
+        for _ in 0..VISITS {
+            let is_planned = planned.as_ref() == Some(&flags);
+            let answer = self.visit(host, is_planned, &flags)?;
+            if !answer.is_success {
+                self.answer_refusal(host, &answer, &mut flags)?;
+            } else if answer.hosts("members: ") != self.hosts {
+                flags.members.clone_from(&self.hosts);
+            } else if !is_planned {
+                planned = Some(flags.clone());
+            } else {
+                let missing = answer.hosts("Not restored yet: ");
+                let is_complete = answer.text.contains("All members are restored");
+                answers.entry(host).or_insert_with(Vec::new).push(answer);
+                if repeats && self.dice.percent(60) {
+                    repeats = false;
+                } else if is_complete {
+                    if let Some(host) = self.hosts.iter().find(|host| !answers.contains_key(host)) {
+                        let text =
+                            format!("all members are called restored, but nothing ran on m{host}");
+                        return Err(FaultKind::FalseSuccess.because(text));
+                    }
+                    return Ok(Attempt { wish, choice: flags.choice, answers });
+                } else if missing.is_empty() {
+                    return Err(FaultKind::NoRestore.because("the answer names no next host"));
+                } else {
+                    host = self.dice.pick(&missing);
+                }
+            }
+        }
+        Err(FaultKind::NoRestore
+            .because(format!("{VISITS} commands have not finished the restore")))
+    }
+
+    fn visit(&mut self, host: Host, is_planned: bool, flags: &Restore) -> Played<Answer> {
+        let command = |mode| Command::Restore(host, mode, flags.clone());
+        if !is_planned {
+            return self.run(&command(Mode::Plan));
+        } else if !self.dice.percent(15) {
+            return self.run(&command(Mode::Run));
+        }
+        let progress = self.dice.pick(&[10, 30, 50, 70, 90]);
+        let killed = self.run(&command(Mode::Killed(progress)))?;
+        let mut answer = self.run(&command(Mode::Run))?;
+        // The user has read the first plan, too. The second plan may not see the old data any more.
+        if killed.named_data() == answer.named_data() {
+            answer.text.extend(killed.warnings().flat_map(|warning| ["\n", warning]));
+        }
+        Ok(answer)
+    }
+
+    fn answer_refusal(&mut self, host: Host, refusal: &Answer, flags: &mut Restore) -> Played {
+        // The `etcdutl` of a killed command can still hold the directory.
+        if refusal.text.contains("wait until that restore has finished") {
+            return Ok(self.world.pause(Pause::Period)?);
+        }
+        if refusal.named_data().is_some() {
+            self.judge.report(FaultKind::LateRefusal, &refusal.text);
+        }
+        self.follow_one_hint(host, refusal, flags)
+    }
+
+    fn follow_one_hint(&mut self, host: Host, answer: &Answer, flags: &mut Restore) -> Played {
+        let hints = answer.hints();
+        if hints.is_empty() {
+            return Err(
+                FaultKind::NoRestore.because(format!("no hint to follow:\n{}", answer.text))
+            );
+        }
+        // Most people take the first hint.
+        let hint = if self.dice.percent(40) { hints[0].clone() } else { self.dice.pick(&hints) };
+        for advice in hint {
+            match advice {
+                Advice::Choose(choice) => flags.choice = choice,
+                Advice::Anew => flags.anew = true,
+                Advice::IgnoreSurvivor => flags.ignore_survivor = true,
+                Advice::OthersAreGone => flags.others_are_gone = true,
+                Advice::ListMembers => flags.members.clone_from(&self.hosts),
+                Advice::Accept => self.look().and_then(|_| self.accept())?,
+                Advice::SaveSurvivor => self.save_survivor(host, flags)?,
+            }
+        }
+        Ok(())
+    }
+
+    fn save_survivor(&mut self, host: Host, flags: &mut Restore) -> Played {
+        flags.ignore_survivor = false;
+        let saved = self.run(&Command::Restore(host, Mode::SaveSurvivor, flags.clone()))?;
+        if !saved.is_success {
+            return Err(FaultKind::NoRestore.because(format!("a hint has failed:\n{}", saved.text)));
+        }
+        self.judge.add_survivor(host, &self.world.inventory()?);
+        self.follow_one_hint(host, &saved, flags)
+    }
+}

@@ -1,0 +1,206 @@
+//! [`World`]: the etcd, the store and the product on which a day acts.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::error::Error;
+use std::ops::Range;
+
+use jiff::Timestamp;
+
+use super::Answer;
+
+/// The number of a host. The member of host 2 has the name `m2`.
+pub type Host = usize;
+/// The number of a key.
+pub type Key = usize;
+/// The keys with their values. No two writes have the same value.
+pub type Data = BTreeMap<Key, usize>;
+/// An error means that the world itself has failed.
+pub type WorldResult<T = ()> = Result<T, Box<dyn Error + Send + Sync>>;
+
+/// The key that Kubernetes writes once, when it finds an empty etcd.
+pub const BIRTH_KEY: Key = 0;
+/// The keys that have a lease.
+pub const LEASED_KEYS: Range<Key> = 90_000..90_125;
+
+/// Hosts with etcd, a store, and the product. A world makes no choices, and checks nothing.
+#[expect(clippy::missing_errors_doc, reason = "`WorldResult` describes all errors")]
+pub trait World {
+    /// The number of [nights](Pause::Night) that stand for a week.
+    const NIGHTS_PER_WEEK: usize;
+
+    /// Returns the time of the clock that the product reads.
+    fn now(&mut self) -> Timestamp;
+    /// Lets time pass.
+    fn pause(&mut self, pause: Pause) -> WorldResult;
+    /// Starts etcd on these hosts. Hosts without data form a new cluster.
+    fn start(&mut self, hosts: &[Host]) -> WorldResult;
+    /// Kills etcd on these hosts, after each member has applied all acknowledged changes.
+    fn stop(&mut self, hosts: &[Host]) -> WorldResult;
+    /// Waits until a member serves, and reads all its contents.
+    fn read(&mut self, host: Host) -> WorldResult<Contents>;
+    /// Applies a change exactly once.
+    fn change(&mut self, change: &Change) -> WorldResult;
+    /// Acts on the disk of a stopped member.
+    fn disk(&mut self, host: Host, action: DiskAction) -> WorldResult;
+    /// Starts a protector of the running members, or kills it. A supervisor restarts a protector that exits.
+    fn protect(&mut self, is_on: bool) -> WorldResult;
+    /// Asks the protector for its state.
+    fn readiness(&mut self) -> WorldResult<Readiness>;
+    /// Runs a command of the product.
+    fn run(&mut self, command: &Command) -> WorldResult<Answer>;
+    /// Lists the files of the store, without help from the product.
+    fn inventory(&mut self) -> WorldResult<Inventory>;
+}
+
+/// A length of time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Pause {
+    /// About one period of the recorder.
+    Period,
+    /// More than the time for which the recorder keeps a moment.
+    Night,
+}
+
+/// A request to etcd.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Change {
+    /// Gives these keys a value, in one revision.
+    Put(Range<Key>, usize),
+    /// Deletes these keys, in one revision. At least one of them exists.
+    Delete(Range<Key>),
+    /// Compacts the history before this revision.
+    Compact(u64),
+    /// Adds the user with this number.
+    AddUser(usize),
+    /// Adds a voter, and starts it.
+    AddMember(Host),
+    /// Removes a voter, and stops it.
+    RemoveMember(Host),
+}
+
+/// An action on a data directory.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum DiskAction {
+    /// Deletes all files.
+    Wipe,
+    /// Makes the database unreadable.
+    Corrupt,
+    /// Makes a copy, which replaces any earlier copy.
+    Copy,
+    /// Replaces all files by the copy.
+    PutBack,
+}
+
+/// All that a client reads from a member.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Contents {
+    /// The revision.
+    pub revision: u64,
+    /// The keys.
+    pub data: Data,
+    /// The numbers of the users.
+    pub users: BTreeSet<usize>,
+}
+
+/// The state of a protector.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Readiness {
+    /// `true` if `/readyz` answers 200.
+    pub is_ready: bool,
+    /// The reasons that `/readyz` lists.
+    pub problems: Vec<String>,
+    /// The lines of the log since the last question.
+    pub log: String,
+}
+
+/// A command of the product.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Command {
+    /// `backup take`
+    Take,
+    /// `backup prune`
+    Prune,
+    /// `backup list`
+    List,
+    /// `backup verify`
+    Verify,
+    /// `backup accept`
+    Accept,
+    /// `etcd restore` on one host.
+    Restore(Host, Mode, Restore),
+}
+
+/// The way in which a restore runs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Mode {
+    /// `--dry-run`
+    Plan,
+    /// `--yes`
+    Run,
+    /// `--yes`, and a kill after about this percentage of the work.
+    Killed(u32),
+    /// `--save-survivor`
+    SaveSurvivor,
+}
+
+/// The flags of a restore that are the same on all hosts.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Restore {
+    /// The data.
+    pub choice: Choice,
+    /// `--anew`
+    pub anew: bool,
+    /// `--ignore-survivor`
+    pub ignore_survivor: bool,
+    /// `--others-are-gone`
+    pub others_are_gone: bool,
+    /// `--initial-cluster`, unless the list is empty.
+    pub members: Vec<Host>,
+}
+
+/// The data that a restore asks for.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub enum Choice {
+    /// No flag.
+    #[default]
+    Latest,
+    /// `--at last-good`
+    LastGood,
+    /// `--at REVISION`
+    Revision(u64),
+    /// `--backup ID`
+    Backup(String),
+}
+
+/// The files of a store.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Inventory {
+    /// The backups.
+    pub backups: Vec<StoredBackup>,
+    /// The files with recorded changes.
+    pub segments: Vec<StoredSegment>,
+    /// The names of the files that show the name or the value of a key, although they must not.
+    pub leaks: Vec<String>,
+}
+
+/// A backup in a store.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct StoredBackup {
+    /// The value for `--backup`.
+    pub id: String,
+    /// The time at which the backup was taken, or `None` for a saved survivor.
+    pub time: Option<Timestamp>,
+    /// The revision.
+    pub revision: u64,
+}
+
+/// A file with recorded changes.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct StoredSegment {
+    /// The time up to which the file has all changes.
+    pub time: Timestamp,
+    /// The first revision.
+    pub first: u64,
+    /// The last revision.
+    pub last: u64,
+}
