@@ -71,6 +71,8 @@
 mod clouds;
 mod formats;
 mod history;
+#[cfg(test)]
+mod simulation;
 mod store;
 pub(crate) mod tasks;
 

@@ -1,0 +1,66 @@
+//! Plays the generated days of the test kit against the pure rules, in simulated time.
+//!
+//! The modules below stand in for etcd and for the adapters. They ask `history` wherever an adapter does, so a new
+//! question in an adapter needs the same question here. `hcp-testkit/DAYS.md` is the manual.
+
+mod database;
+mod protector;
+mod restore;
+mod store;
+mod world;
+
+use std::collections::BTreeMap;
+use std::num::NonZero;
+
+use hcp_testkit::days::{Day, Report, in_parallel, shrink};
+use hcp_testkit::repeats;
+
+use self::world::SimulatedWorld;
+
+/// The number of failed days that are shrunk and shown, for each kind of fault.
+const SHOWN: usize = 6;
+
+fn play(day: &Day) -> Report {
+    day.play(&mut SimulatedWorld::new(day.settings))
+}
+
+fn variable(name: &str) -> Option<u64> {
+    Some(std::env::var_os(name)?.to_string_lossy().parse().expect(name))
+}
+
+#[test]
+fn generated_days_keep_the_invariants() {
+    let first = variable("HCP_DAYS_FIRST").unwrap_or(1);
+    let count = variable("HCP_DAYS_COUNT").unwrap_or_else(|| repeats(300, 10_000));
+    let seeds: Vec<_> = (first..first + count).collect();
+    let jobs = std::thread::available_parallelism().map_or(1, NonZero::get);
+    let mut reports =
+        in_parallel(&seeds, jobs, |day| Report { transcript: Vec::new(), ..play(&day) });
+    reports.sort_by_key(|report| report.day.seed);
+    let restores: usize = reports.iter().map(|report| report.restores).sum();
+    println!("{count} days with {restores} restores");
+
+    let mut failed = BTreeMap::<_, Vec<_>>::new();
+    for report in &reports {
+        if let Some(fault) = report.faults.first() {
+            failed.entry(fault.kind).or_default().push(report.day.seed);
+        }
+    }
+    for seed in failed.values().flat_map(|seeds| seeds.iter().take(SHOWN)) {
+        let shortest = shrink(play(&Day::of(*seed)), play);
+        if count == 1 {
+            println!("{}", shortest.transcript.join("\n"));
+        }
+        println!(
+            "{shortest}\n  repeat: HCP_DAYS_FIRST={seed} HCP_DAYS_COUNT=1 cargo test -p hcp-etcd --all-features --lib generated_days"
+        );
+    }
+    assert!(count > 0 && failed.is_empty(), "failed seeds: {failed:?}");
+}
+
+#[test]
+fn a_seed_always_gives_the_same_day() {
+    let report = play(&Day::of(2));
+    assert!(report.restores > 0);
+    assert_eq!(report.transcript, play(&Day::of(2)).transcript);
+}

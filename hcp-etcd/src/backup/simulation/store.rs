@@ -1,0 +1,230 @@
+//! [`Store`]: a store in memory. Its functions follow those of `BackupStore`.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use hcp_testkit::days::{Inventory, StoredBackup, StoredSegment};
+use jiff::Timestamp;
+
+use super::database::{Database, Write};
+use crate::ClusterId;
+use crate::backup::formats::ancestry::Continuity;
+use crate::backup::formats::chain::{Chain, ChainId, SegmentFile};
+use crate::backup::formats::loss::Acceptance;
+use crate::backup::formats::run::SharedRun;
+use crate::backup::formats::trail::Mark;
+use crate::backup::history::census::may_be_mass_deletion;
+use crate::backup::history::coverage::{Coverage, to_merge};
+use crate::backup::history::head::{Aim, Head};
+use crate::backup::history::placement::{Past, place_first};
+use crate::backup::history::retention::tests::backup;
+use crate::backup::history::survey::Reference;
+use crate::backup::{Backup, BackupError, FoldRecipe, Imported, ImportedKind, Retention};
+
+#[derive(Default)]
+pub(super) struct Store {
+    /// In the order of their arrival.
+    backups: Vec<Snapshot>,
+    pub(super) segments: Vec<Segment>,
+    pub(super) acceptance: Option<Acceptance>,
+    /// The oldest first.
+    pub(super) restores: Vec<SharedRun>,
+}
+
+/// A backup or a fold.
+#[derive(Clone)]
+pub(super) struct Snapshot {
+    pub(super) backup: Backup,
+    pub(super) database: Database,
+    pub(super) recipe: Option<FoldRecipe>,
+}
+
+pub(super) struct Segment {
+    pub(super) chain: ChainId,
+    pub(super) file: SegmentFile,
+    pub(super) marks: Vec<Mark>,
+    pub(super) writes: Vec<Rc<Write>>,
+}
+
+impl Store {
+    fn listing(&self) -> Vec<Backup> {
+        let mut backups: Vec<_> = self.backups.iter().rev().map(|it| it.backup.clone()).collect();
+        backups.sort_by_key(|backup| Reverse(backup.time));
+        Coverage { acceptance: self.acceptance, ..Coverage::default() }
+            .mark(&mut backups, |_| false);
+        backups
+    }
+
+    pub(super) fn coverage(&self) -> Coverage {
+        let mut files = BTreeMap::<_, Vec<_>>::new();
+        for segment in &self.segments {
+            files.entry(&segment.chain).or_default().push(segment.file);
+        }
+        let finished = self.restores.iter().rev().filter(|shared| shared.has_quorum());
+        let coverage = Coverage {
+            chains: files.into_iter().map(|(id, files)| Chain::new(id.clone(), files)).collect(),
+            acceptance: self.acceptance,
+            restores: finished.map(|shared| shared.run.clone()).collect(),
+            ..Coverage::default()
+        };
+        coverage.with_backups(self.listing())
+    }
+
+    pub(super) fn newest_taken(&self) -> Option<&Snapshot> {
+        self.backups.iter().rfind(|it| it.backup.imported.is_none())
+    }
+
+    pub(super) fn has_open_loss(&self) -> bool {
+        self.listing().first().is_some_and(|newest| newest.open_loss().is_some())
+    }
+
+    pub(super) fn segment(&self, chain: &ChainId, file: SegmentFile) -> &Segment {
+        self.segments.iter().find(|it| it.file == file && it.chain == *chain).unwrap()
+    }
+
+    pub(super) fn take(&mut self, database: &Database, now: Timestamp) -> Backup {
+        let mut new = manifest(database, now);
+        let coverage = self.coverage();
+        if let Some(previous) = coverage.in_order().first() {
+            let mut past = Past::new(&coverage, previous);
+            for tip in past.good.iter_mut().chain([&mut past.previous]) {
+                if let Some((chain, file)) = &tip.end {
+                    tip.marks.clone_from(&self.segment(chain, *file).marks);
+                }
+            }
+            past.place(&mut new, database.survey(past.references()), Continuity::Unknown);
+        } else {
+            place_first(&mut new, database.survey(Vec::new()));
+        }
+        self.put(new, database)
+    }
+
+    pub(super) fn import(&mut self, database: &Database, now: Timestamp) -> Backup {
+        let import = Backup {
+            time: Timestamp::UNIX_EPOCH,
+            cluster_id: ClusterId::new(0),
+            imported: Some(Imported { at: now, kind: ImportedKind::RawDatabase, archive: None }),
+            ..manifest(database, now)
+        };
+        self.put(import, database)
+    }
+
+    fn put(&mut self, backup: Backup, database: &Database) -> Backup {
+        self.backups.push(Snapshot {
+            backup: backup.clone(),
+            database: database.clone(),
+            recipe: None,
+        });
+        backup
+    }
+
+    /// Returns the ids of the deleted backups.
+    pub(super) fn prune(&mut self, retention: &Retention, now: Timestamp) -> Vec<String> {
+        let listing = self.listing();
+        let coverage = self.coverage();
+        let needed = coverage.needed_backups();
+        let expired = retention.expired(&listing, now).into_iter().map(Backup::id);
+        let expired: Vec<_> =
+            expired.filter(|id| !needed.contains(id)).map(str::to_owned).collect();
+        self.backups.retain(|it| expired.iter().all(|id| id != it.backup.id()));
+        expired
+    }
+
+    pub(super) fn tidy(&mut self, oldest: Timestamp, now: Timestamp) {
+        let coverage = self.coverage();
+        for mut chain in coverage.chains.clone() {
+            let expired = coverage.expired(&chain, oldest);
+            self.remove(&chain.id, &expired);
+            chain.files.retain(|file| !expired.contains(file));
+            for group in to_merge(&chain, now) {
+                let mut parts = self.remove(&chain.id, &group);
+                parts.sort_by_key(|part| part.file.first);
+                let writes = parts.iter().flat_map(|part| part.writes.clone()).collect();
+                let last = parts.pop().unwrap();
+                let file = SegmentFile { first: group[0].first, ..last.file };
+                self.segments.push(Segment { file, writes, ..last });
+            }
+        }
+    }
+
+    fn remove(&mut self, chain: &ChainId, files: &[SegmentFile]) -> Vec<Segment> {
+        self.segments.extract_if(.., |it| it.chain == *chain && files.contains(&it.file)).collect()
+    }
+
+    pub(super) fn choose(&self, coverage: &Coverage, aim: Aim) -> Result<Snapshot, BackupError> {
+        let head = coverage.choose(aim)?.expect("each day begins with a backup");
+        let chosen = self.open_head(coverage, &head);
+        let earlier = coverage.before_recorded_deletion(aim, &head, &chosen.backup);
+        Ok(earlier.map_or(chosen, |earlier| self.open_head(coverage, &earlier)))
+    }
+
+    pub(super) fn open(&self, backup: &Backup) -> Snapshot {
+        let stored = self.backups.iter().find(|it| it.backup.file == backup.file).unwrap();
+        Snapshot { backup: backup.clone(), database: stored.database.clone(), recipe: None }
+    }
+
+    fn open_head(&self, coverage: &Coverage, head: &Head<'_>) -> Snapshot {
+        match &head.stretch {
+            Some(stretch) => self.fold(coverage, stretch.chain, head.revision),
+            None => self.open(head.backup),
+        }
+    }
+
+    pub(super) fn fold(&self, coverage: &Coverage, chain: &Chain, revision: u64) -> Snapshot {
+        let base =
+            coverage.bases(chain).into_iter().rfind(|base| base.revision <= revision).unwrap();
+        let mut database = self.open(base).database;
+        let files = chain.after(base.revision);
+        let writes = files.iter().flat_map(|file| &self.segment(&chain.id, *file).writes);
+        let mut deletions = 0;
+        for write in writes.filter(|it| (base.revision + 1..=revision).contains(&it.revision)) {
+            deletions += u64::from(write.change.is_deletion);
+            database.apply(write);
+        }
+        let needs_survey = base.open_deletion().is_some() || may_be_mass_deletion(base, deletions);
+        let surveyed = needs_survey.then(|| database.survey(vec![Reference::of(base)]));
+        database.compact(revision);
+        let time =
+            files.iter().rfind(|file| file.last <= revision).map_or(base.time, |it| it.until);
+        let backup = Backup {
+            time,
+            revision,
+            keys: database.key_count(),
+            file: "fold.db".to_owned(),
+            imported: Some(Imported { at: time, kind: ImportedKind::Snapshot, archive: None }),
+            mass_deletion: surveyed.and_then(|it| it.deletion_since(base)).map(Box::new),
+            ..base.clone()
+        };
+        let base = base.id().to_owned();
+        let recipe = FoldRecipe { chain: chain.id.name(), revision, time, base, whole: None };
+        Snapshot { backup, database, recipe: Some(recipe) }
+    }
+
+    /// The simulated store has no bytes, so only the real world can find plain data.
+    pub(super) fn inventory(&self) -> Inventory {
+        let backups = self.backups.iter().map(|Snapshot { backup, .. }| StoredBackup {
+            id: backup.id().to_owned(),
+            time: backup.imported.is_none().then_some(backup.time),
+            revision: backup.revision,
+        });
+        let segments = self.segments.iter().map(|Segment { file, .. }| StoredSegment {
+            time: file.until,
+            first: file.first,
+            last: file.last,
+        });
+        Inventory { backups: backups.collect(), segments: segments.collect(), leaks: Vec::new() }
+    }
+}
+
+fn manifest(database: &Database, now: Timestamp) -> Backup {
+    Backup {
+        cluster: "main".to_owned(),
+        time: now,
+        born: database.born(),
+        revision: database.revision,
+        keys: database.key_count(),
+        file: format!("{now:.3}.db"),
+        ..backup(0, database.cluster_id, true)
+    }
+}

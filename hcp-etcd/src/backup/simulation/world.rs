@@ -1,0 +1,185 @@
+//! [`SimulatedWorld`]: hosts, a store and a protector, with a clock that only the day moves.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use hcp_testkit::days::{
+    Answer, Change, Command, Contents, DiskAction, Host, Inventory, Pause, Readiness, Settings,
+    World, WorldResult,
+};
+use jiff::{SignedDuration, Timestamp};
+
+use super::database::Database;
+use super::protector::{PERIOD, Protector};
+use super::store::Store;
+use crate::backup::Retention;
+use crate::backup::formats::loss::Acceptance;
+
+/// The time that a request or a command takes.
+const ACTION: SignedDuration = SignedDuration::from_millis(400);
+const NIGHT: SignedDuration = SignedDuration::from_hours(25);
+
+pub(super) struct SimulatedWorld {
+    pub(super) now: Timestamp,
+    pub(super) store: Store,
+    /// A wiped host has no entry. The entry of a running member is from its start.
+    pub(super) disks: BTreeMap<Host, Disk>,
+    copies: BTreeMap<Host, Disk>,
+    /// The data of all running members.
+    etcd: Database,
+    running: BTreeSet<Host>,
+    protector: Option<Protector>,
+    retention: Retention,
+}
+
+#[derive(Clone, Default)]
+pub(super) struct Disk {
+    /// `None` if the database is unreadable.
+    pub(super) database: Option<Database>,
+    /// The start of the restore that has made this directory.
+    pub(super) restored: Option<Timestamp>,
+    pub(super) has_served: bool,
+}
+
+impl SimulatedWorld {
+    pub(super) fn new(settings: Settings) -> Self {
+        let Settings { keep_last: last, keep_daily: daily, .. } = settings;
+        Self {
+            now: "2027-01-04T09:00:00Z".parse().unwrap(),
+            store: Store::default(),
+            disks: BTreeMap::new(),
+            copies: BTreeMap::new(),
+            etcd: Database::default(),
+            running: BTreeSet::new(),
+            protector: None,
+            retention: Retention { last, hourly: 0, daily, weekly: 0, monthly: 0 },
+        }
+    }
+
+    fn pass(&mut self, time: SignedDuration) {
+        self.now += time;
+        if let Some(protector) = self.protector.as_mut().filter(|_| !self.running.is_empty()) {
+            protector.turn(&self.etcd, &mut self.store, &self.retention, self.now);
+        }
+        self.now += SignedDuration::from_millis(100);
+    }
+
+    /// An error is the text of a command that has failed.
+    fn answer(&mut self, command: &Command) -> Result<String, String> {
+        match command {
+            Command::Take => Ok(self.store.take(&self.etcd, self.now).to_string()),
+            Command::Prune => {
+                Ok(format!("deleted: {:?}", self.store.prune(&self.retention, self.now)))
+            }
+            Command::List | Command::Verify => {
+                let coverage = self.store.coverage();
+                let recorded = coverage.recorded("main");
+                let mut lines: Vec<_> = coverage.backups.iter().map(ToString::to_string).collect();
+                lines.push(coverage.branches().to_string());
+                if recorded.is_whole() {
+                    Ok(lines.join("\n"))
+                } else {
+                    Err(format!("{recorded:?}"))
+                }
+            }
+            Command::Accept => {
+                let until = self.store.newest_taken().ok_or("no backup")?.backup.time;
+                self.store.acceptance = Some(Acceptance { until, at: self.now });
+                Ok("accepted".to_owned())
+            }
+            Command::Restore(host, mode, flags) => self.restore(*host, *mode, flags),
+        }
+    }
+}
+
+impl World for SimulatedWorld {
+    const NIGHTS_PER_WEEK: usize = 7;
+
+    fn now(&mut self) -> Timestamp {
+        self.now += SignedDuration::from_millis(1);
+        self.now
+    }
+
+    fn pause(&mut self, pause: Pause) -> WorldResult {
+        self.pass(PERIOD);
+        if pause == Pause::Night {
+            self.pass(NIGHT);
+        }
+        Ok(())
+    }
+
+    fn start(&mut self, hosts: &[Host]) -> WorldResult {
+        let empty = Disk { database: Some(Database::empty(hosts)), ..Disk::default() };
+        let mut databases = Vec::new();
+        for host in hosts {
+            let disk = self.disks.entry(*host).or_insert_with(|| empty.clone());
+            disk.has_served = true;
+            databases.push(disk.database.clone());
+        }
+        // Members with different data form no cluster, which the next read shows.
+        databases.dedup();
+        if let [Some(database)] = &databases[..] {
+            self.etcd.clone_from(database);
+            self.running.extend(hosts);
+        }
+        self.now += ACTION;
+        Ok(())
+    }
+
+    fn stop(&mut self, hosts: &[Host]) -> WorldResult {
+        for host in hosts.iter().filter(|host| self.running.remove(host)) {
+            self.disks.entry(*host).or_default().database = Some(self.etcd.clone());
+        }
+        if let Some(protector) = &mut self.protector {
+            protector.session = None;
+        }
+        self.pass(ACTION);
+        Ok(())
+    }
+
+    fn read(&mut self, host: Host) -> WorldResult<Contents> {
+        self.running.get(&host).ok_or("the members form no cluster")?;
+        Ok(self.etcd.contents())
+    }
+
+    fn change(&mut self, change: &Change) -> WorldResult {
+        self.pass(ACTION);
+        let before = self.etcd.revision;
+        self.etcd.change(change);
+        if let Some(Protector { session: Some(session), .. }) = &mut self.protector {
+            session.pending.extend_from_slice(self.etcd.rows_after(before));
+        }
+        if matches!(change, Change::AddMember(_) | Change::RemoveMember(_)) {
+            self.running = self.etcd.members.iter().copied().collect();
+        }
+        Ok(())
+    }
+
+    fn disk(&mut self, host: Host, action: DiskAction) -> WorldResult {
+        match action {
+            DiskAction::Wipe => drop(self.disks.remove(&host)),
+            DiskAction::Corrupt => self.disks.entry(host).or_default().database = None,
+            DiskAction::Copy => drop(self.copies.insert(host, self.disks[&host].clone())),
+            DiskAction::PutBack => drop(self.disks.insert(host, self.copies[&host].clone())),
+        }
+        Ok(())
+    }
+
+    fn protect(&mut self, is_on: bool) -> WorldResult {
+        self.protector = is_on.then(Protector::default);
+        Ok(())
+    }
+
+    fn readiness(&mut self) -> WorldResult<Readiness> {
+        Ok(self.protector.as_mut().ok_or("no protector runs")?.readiness(&self.store))
+    }
+
+    fn run(&mut self, command: &Command) -> WorldResult<Answer> {
+        self.pass(ACTION);
+        let answer = self.answer(command);
+        Ok(Answer { is_success: answer.is_ok(), text: answer.unwrap_or_else(|text| text) })
+    }
+
+    fn inventory(&mut self) -> WorldResult<Inventory> {
+        Ok(self.store.inventory())
+    }
+}
