@@ -67,12 +67,14 @@ pub(in crate::backup) enum Cause {
 pub struct MassDeletion {
     /// The id of the last backup from before the deletion.
     pub last_good: String,
-    /// The time of that backup.
+    /// The time of the last backup without this mark.
     pub time: Timestamp,
     /// The last revision that is known to have the keys.
     pub revision: u64,
     /// The number of keys at that revision.
     pub keys: u64,
+    /// The last revision that may have the keys. A compaction can hide the exact revision.
+    pub(in crate::backup) last_candidate: u64,
     #[serde(default)]
     pub(in crate::backup) is_accepted: bool,
 }

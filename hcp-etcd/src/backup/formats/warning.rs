@@ -44,7 +44,7 @@ pub enum DataWarning {
         /// The id of that backup.
         backup: String,
     },
-    /// A member or an import has a higher revision, but is no survivor.
+    /// A member or an import has writes that the chosen data may lack, but is no survivor.
     #[non_exhaustive]
     OtherData {
         /// The member, or the id of the import.
@@ -88,7 +88,7 @@ impl fmt::Display for DataWarning {
             ),
             Self::OtherData { holder, revision } => write!(
                 f,
-                "{} has later writes, up to revision {revision}, which are not restored: they follow a loss, a mass deletion or another restore, or are not proved to continue the chosen data",
+                "{} has other data, up to revision {revision}, which are not restored: they follow a loss, a mass deletion or another restore, or are not proved to have the history of the chosen data",
                 holder.escape_debug()
             ),
             Self::NotCompared { holder, problem } => write!(

@@ -54,6 +54,7 @@ impl KeyCount {
             time: good.time,
             revision,
             keys,
+            last_candidate: revision,
             is_accepted: false,
         }
     }

@@ -93,9 +93,15 @@ impl Coverage {
         Some(Head { backup, stretch: Some(stretch), revision: recipe.revision, is_earlier: true })
     }
 
-    /// Returns the last stored state before a mass deletion.
+    /// Returns the last stored state that may be from before a mass deletion. Its fold shows the exact revision.
     pub(in crate::backup) fn before_deletion(&self, deletion: &MassDeletion) -> Option<Head<'_>> {
-        Some(self.recorded_after(self.backup(&deletion.last_good)?, deletion.revision))
+        let good = self.backup(&deletion.last_good)?;
+        let restore = self
+            .restores
+            .iter()
+            .find(|run| (good.revision + 1..=deletion.revision).contains(&run.revision()));
+        let restored = restore.and_then(|run| self.source_of(run)).map(Head::earlier);
+        restored.or_else(|| Some(self.recorded_after(good, deletion.last_candidate)))
     }
 
     /// Returns the state before a mass deletion that only the fold of `head` has shown, if the aim asks for it.
@@ -124,12 +130,17 @@ impl Coverage {
 
 impl<'a> Prefix<'a, '_> {
     fn head(self, aim: Aim) -> Result<Option<Head<'a>>, &'a Loss> {
+        match self.before_mistake(aim) {
+            Some(head) => Ok(Some(head.earlier())),
+            None => self.head_of_last_restore(aim),
+        }
+    }
+
+    /// Returns the state for this aim, without going back behind a restore.
+    fn head_of_last_restore(self, aim: Aim) -> Result<Option<Head<'a>>, &'a Loss> {
         if let Some(loss) = self.open_loss() {
             let good = self.without_loss().newest().filter(|_| aim.last_good);
             return good.map(|head| Some(head.earlier())).ok_or(loss);
-        }
-        if let Some(head) = self.before_mistake(aim) {
-            return Ok(Some(head.earlier()));
         }
         let newest = self.without_loss().newest();
         let deletion =
@@ -192,7 +203,7 @@ impl<'a> Prefix<'a, '_> {
         let later = self.backups.iter().take_while(|backup| run.precedes(backup)).count();
         let before = Self { backups: &self.backups[later..], restores, ..self };
         let tip = self.tip()?;
-        let has_writes = tip.revision > run.revision();
+        let has_writes = self.has_writes_since_restore();
         let is_wanted = if aim.last_good {
             // A restore of too old data has not repaired the loss.
             aim.revokes || before.open_loss().is_some() && !has_writes
@@ -201,13 +212,29 @@ impl<'a> Prefix<'a, '_> {
         };
         let has_later_deletion =
             tip.backup.open_deletion().is_some_and(|it| it.revision >= run.revision());
-        if !is_wanted || has_later_deletion || tip.time() > after(run.time(), REVOCABLE) {
+        if !is_wanted
+            || self.open_loss().is_some()
+            || has_later_deletion
+            || tip.time() > after(run.time(), REVOCABLE)
+        {
             return None;
         }
-        // A person may have tried several wrong backups in a row.
-        let good = before.before_mistake(Aim { last_good: false, revokes: true });
-        let good = good.or_else(|| before.head(Aim::LAST_GOOD).ok()?)?;
         let source = self.coverage.source_of(run)?;
+        let good = match before.before_mistake(Aim::BEFORE_MISTAKE) {
+            // This restore has corrected a mistake, or a person has tried several backups in a row.
+            Some(good)
+                if good.revision == source.revision || !before.has_writes_since_restore() =>
+            {
+                good
+            }
+            _ => before.head_of_last_restore(Aim::LAST_GOOD).ok()??,
+        };
         (source.backup.open_loss().is_some() || source.revision < good.revision).then_some(good)
+    }
+
+    fn has_writes_since_restore(self) -> bool {
+        self.tip()
+            .zip(self.restores.first())
+            .is_some_and(|(tip, run)| tip.revision > run.revision())
     }
 }

@@ -72,6 +72,8 @@ impl Keyspace {
         let groups = keys.chunk_by(|a, b| a.identity() == b.identity());
         let mut unique: Vec<_> =
             groups.filter(|group| group.len() == 1).map(|group| group[0]).collect();
+        // A key with a lease ends by itself, so its absence says nothing.
+        unique.retain(|key| !key.has_lease || self.durable_keys == 0);
         let mut chosen: BTreeSet<_> = unique.iter().take(GROUP).copied().collect();
         unique.sort_unstable_by_key(|key| Reverse(*key));
         chosen.extend(unique.iter().take(GROUP));

@@ -6,7 +6,7 @@ use crate::backup::formats::ancestry::{Ancestry, Cause, Continuity, Evidence, Fo
 use crate::backup::formats::chain::{ChainId, SegmentFile};
 use crate::backup::formats::run::Run;
 use crate::backup::formats::trail::Mark;
-use crate::backup::{Backup, Loss};
+use crate::backup::{Backup, Loss, MassDeletion};
 
 /// The indexes of the references.
 const PREVIOUS: usize = 0;
@@ -20,6 +20,8 @@ pub(in crate::backup) struct Past {
     pub(in crate::backup) good: Option<Tip>,
     /// The restore that has followed `previous`.
     pub(in crate::backup) restore: Option<Run>,
+    /// The backup on which the data of that restore build.
+    restored: Option<Backup>,
 }
 
 /// A backup, and the end of the recording that continues it.
@@ -51,11 +53,13 @@ impl Tip {
 
 impl Past {
     pub(in crate::backup) fn new(coverage: &Coverage, previous: &Backup) -> Self {
+        let restore = coverage.restores.first().filter(|run| !run.precedes(previous));
         let good = previous.open_loss().and_then(|loss| coverage.backup(&loss.last_good));
         Self {
             previous: Tip::new(coverage, previous),
             good: good.map(|good| Tip::new(coverage, good)),
-            restore: coverage.restores.first().filter(|run| !run.precedes(previous)).cloned(),
+            restore: restore.cloned(),
+            restored: restore.and_then(|run| Some(coverage.source_of(run)?.backup.clone())),
         }
     }
 
@@ -100,9 +104,10 @@ impl Past {
         };
         let deletion = match cause {
             _ if loss.is_some() => None,
-            Some(Cause::Restore | Cause::Return) => {
-                surveyed.inherited_deletion(good.unwrap_or(previous))
+            Some(Cause::Restore) => {
+                self.deletion_since_restore(good.unwrap_or(previous), &surveyed)
             }
+            Some(Cause::Return) => surveyed.deletion_since(good.unwrap_or(previous)),
             _ => surveyed.deletion_since(previous),
         };
         let fork =
@@ -115,6 +120,22 @@ impl Past {
             continuity: Some(continuity),
             fork,
         }));
+    }
+
+    fn deletion_since_restore(
+        &self,
+        earlier: &Backup,
+        surveyed: &Surveyed,
+    ) -> Option<MassDeletion> {
+        let Some((run, source)) = self.restore.as_ref().zip(self.restored.as_ref()) else {
+            return surveyed.deletion_since_restore(earlier);
+        };
+        let mut deletion = surveyed.deletion_since(source)?;
+        if source.open_deletion() != Some(&deletion) {
+            deletion.revision = deletion.revision.max(run.revision());
+            deletion.time = self.previous.backup.time;
+        }
+        Some(deletion)
     }
 
     fn continuity(&self, new: &Backup, surveyed: &Surveyed, by_hash: Continuity) -> Continuity {

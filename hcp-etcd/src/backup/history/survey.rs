@@ -59,11 +59,12 @@ impl Reference {
 
 impl Survey {
     /// `compacted` is the revision of the database's last compaction, or 0. Only a mass deletion after
-    /// the first reference counts.
+    /// a reference counts.
     pub(in crate::backup) fn new(compacted: u64, references: Vec<Reference>) -> Self {
-        let since = references.first().map_or(0, |first| {
-            first.sample.as_ref().map_or(first.revision, |sample| sample.revision)
-        });
+        let starts = references
+            .iter()
+            .map(|it| it.sample.as_ref().map_or(it.revision, |sample| sample.revision));
+        let since = starts.min().unwrap_or(0);
         let comparison = |reference: Reference| Comparison {
             checksums: reference.marks.iter().map(|mark| mark.1).collect(),
             by_sample: None,
@@ -155,29 +156,41 @@ impl Surveyed {
         self.verdicts.get(reference).copied().unwrap_or(Continuity::Unknown)
     }
 
-    /// Returns the state before a mass deletion since the first reference, whose sample is `earlier`.
+    /// Returns the state before a mass deletion since the reference with this sample.
     pub(super) fn before_deletion(&self, earlier: Option<&Sample>) -> Option<KeyCount> {
         let sampled = earlier.map(|it| KeyCount { revision: it.revision, keys: it.durable_keys });
         let sampled =
             sampled.filter(|before| is_mass_deletion(before.keys, self.sample.durable_keys));
         // A compaction may have removed the first part of the deletion.
         let counted = self.before_deletion.filter(|counted| {
-            sampled.is_none_or(|before| has_recovered(before.keys, counted.keys))
+            earlier.is_none_or(|earlier| counted.revision >= earlier.revision)
+                && sampled.is_none_or(|before| has_recovered(before.keys, counted.keys))
         });
         counted.or(sampled)
     }
 
     /// Returns the mass deletion that the database inherits from an earlier backup, or has had since.
     pub(in crate::backup) fn deletion_since(&self, earlier: &Backup) -> Option<MassDeletion> {
-        self.inherited_deletion(earlier)
-            .or_else(|| Some(self.before_deletion(earlier.sample())?.deleted_after(earlier)))
+        self.inherited_deletion(earlier).or_else(|| {
+            let before = self.before_deletion(earlier.sample())?;
+            let is_exact = self.before_deletion == Some(before);
+            let last_candidate = if is_exact { before.revision } else { self.sample.revision - 1 };
+            Some(MassDeletion { last_candidate, ..before.deleted_after(earlier) })
+        })
     }
 
-    pub(super) fn inherited_deletion(&self, earlier: &Backup) -> Option<MassDeletion> {
+    fn inherited_deletion(&self, earlier: &Backup) -> Option<MassDeletion> {
         earlier
             .open_deletion()
             .filter(|open| !has_recovered(open.keys, self.sample.durable_keys))
             .cloned()
+    }
+
+    /// Does the same as [`deletion_since`](Self::deletion_since) after a restore of unknown data, which
+    /// may have had few keys from the start.
+    pub(super) fn deletion_since_restore(&self, earlier: &Backup) -> Option<MassDeletion> {
+        self.inherited_deletion(earlier)
+            .or_else(|| Some(self.before_deletion?.deleted_after(earlier)))
     }
 
     /// Returns `true` if the database has the data from before a loss. Both are indexes of references.

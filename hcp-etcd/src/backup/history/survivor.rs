@@ -82,3 +82,13 @@ impl Coverage {
         self.in_order().first().copied().filter(|newest| newest.open_loss().is_some())
     }
 }
+
+/// Returns the standing of a database without a higher revision. `chosen` is the survey of the chosen
+/// data, with the sample of that database as its reference.
+pub(in crate::backup) fn standing_of_older(database: &Surveyed, chosen: &Surveyed) -> Standing {
+    if database.sample.keys == 0 || chosen.continues(0).is_yes() {
+        Standing::Behind
+    } else {
+        Standing::OtherBranch
+    }
+}

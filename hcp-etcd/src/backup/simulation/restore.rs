@@ -8,7 +8,8 @@ use super::world::{Disk, SimulatedWorld};
 use crate::backup::formats::run::{Run, SharedRun};
 use crate::backup::history::coverage::Coverage;
 use crate::backup::history::head::Aim;
-use crate::backup::history::survivor::Standing;
+use crate::backup::history::survey::Reference;
+use crate::backup::history::survivor::{Standing, standing_of_older};
 use crate::backup::tasks::restore::joining::{Facts, RestoredData};
 use crate::backup::{BackupError, DataChoice, DataWarning, Moment, RestoreRequest};
 use crate::topology::{EtcdUrl, MemberName};
@@ -183,7 +184,15 @@ impl SimulatedWorld {
                         .push(DataWarning::OtherData { holder, revision: database.revision }),
                 }
             }
-            _ => {}
+            Some(Some(database)) => {
+                let older = database.survey(Vec::new());
+                let chosen =
+                    source.database.survey(vec![Reference::of_sample(older.sample.clone())]);
+                if standing_of_older(&older, &chosen) != Standing::Behind {
+                    warnings.push(DataWarning::OtherData { holder, revision: database.revision });
+                }
+            }
+            None => {}
         }
         Ok(warnings)
     }

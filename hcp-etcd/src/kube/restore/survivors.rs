@@ -33,10 +33,10 @@ pub(super) async fn check_members(
     request: &RestoreRequest,
     answers: &[Answer],
 ) -> Result<(), RestoreRefusal> {
-    for (member, id) in answers.iter().cloned() {
-        // Only a refusal is worth the download of a database.
+    for (index, (member, id)) in answers.iter().cloned().enumerate() {
+        // Of the members without a higher revision, one stands for all, because a download takes time.
         let mut copy = None;
-        if request.minds_survivors() && review.may_be_newer(&member) {
+        if request.minds_survivors() && (index == 0 || review.may_be_newer(&member)) {
             let copied = download(etcd, store, &member.member, id).await;
             copy =
                 copied.inspect_err(|error| review.not_compared(member.member.as_str(), error)).ok();

@@ -12,7 +12,7 @@ use crate::backup::formats::sample::Sample;
 use crate::backup::history::coverage::Coverage;
 use crate::backup::history::head::Aim;
 use crate::backup::history::survey::{Reference, Surveyed};
-use crate::backup::history::survivor::Standing;
+use crate::backup::history::survivor::{Standing, standing_of_older};
 use crate::backup::{Backup, BackupError, BackupStore, DataWarning, RestoreRefusal, Survivor};
 use crate::snapshot::{RestoreError, alarms};
 
@@ -105,12 +105,15 @@ impl<'a> Review<'a> {
         member: Survivor,
         database: Option<&Path>,
     ) -> Result<(), RestoreRefusal> {
-        if !self.may_be_newer(&member) {
-            return Ok(());
-        }
-        let mut standing = Standing::Unknown;
+        let mut standing =
+            if self.may_be_newer(&member) { Standing::Unknown } else { Standing::Behind };
         if let Some(database) = database {
-            match Box::pin(self.standing(database)).await {
+            let found = if self.may_be_newer(&member) {
+                Box::pin(self.standing(database)).await
+            } else {
+                Box::pin(self.standing_of_older(database)).await
+            };
+            match found {
                 Ok(found) => standing = found,
                 Err(error) => self.not_compared(member.member.as_str(), &error),
             }
@@ -159,6 +162,12 @@ impl<'a> Review<'a> {
         };
         let surveyed = self.survey(database, self.coverage.survivor_references(&sample)).await?;
         Ok(self.coverage.standing(self.sample.insert(sample), self.aim, &surveyed))
+    }
+
+    async fn standing_of_older(&self, database: &Path) -> Result<Standing, BackupError> {
+        let older = self.survey(database, Vec::new()).await?;
+        let references = vec![Reference::of_sample(older.sample.clone())];
+        Ok(standing_of_older(&older, &self.survey(&self.source.snapshot.path, references).await?))
     }
 
     async fn survey(
