@@ -101,6 +101,7 @@ async fn a_compaction_hides_no_loss_and_the_emptied_member_is_no_survivor() {
     let list = host.hosts.run("backup list main", 0);
     assert!(list.contains("branch 2, after a loss") && list.contains("`latest` is refused"));
     host.stop().await;
+    assert!(host.restore("--save-survivor", 0).contains("do NOT continue"));
     let plan = host.restore(printed(&host.restore("", 1), "the loss, add "), 0);
     assert!(plan.contains("warning: m0 has other data"));
     assert_eq!(host.start().await, 5);

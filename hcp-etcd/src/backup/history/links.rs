@@ -8,6 +8,7 @@ use crate::backup::formats::ancestry::Cause;
 use crate::backup::formats::chain::SegmentFile;
 use crate::backup::{Backup, Loss};
 use crate::snapshot::is_restored;
+use crate::topology::ClusterId;
 
 impl Backup {
     /// Returns `true` if etcd has lost data since an older backup, or has gone back to older data.
@@ -19,6 +20,16 @@ impl Backup {
             || self
                 .open_loss()
                 .is_some_and(|loss| loss.last_good == older.id() && older.time <= loss.time)
+    }
+
+    /// Returns `true` if this backup has an open loss, and has passed the revision of the lost data, and a
+    /// member at this position may continue the backup. That member's revision then proves no newer data.
+    #[must_use]
+    pub fn loss_explains(&self, cluster_id: ClusterId, revision: u64) -> bool {
+        self.cluster_id == cluster_id
+            && self
+                .open_loss()
+                .is_some_and(|loss| (loss.revision..=revision).contains(&self.revision))
     }
 
     /// Returns the event between the next older backup and this backup, or `None` within one branch.

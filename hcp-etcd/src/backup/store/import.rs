@@ -10,10 +10,12 @@ use object_store::memory::InMemory;
 use tokio::task::spawn_blocking;
 use tracing::warn;
 
+use crate::backup::formats::ancestry::Continuity;
 use crate::backup::formats::error::unusable_file;
 use crate::backup::formats::manifest::{LOCAL_FILE, PLAIN_FORMAT, check_name, new_file};
 use crate::backup::formats::pipe::copy_with_crc;
 use crate::backup::formats::unpack::{Failure, Input, Output, unpack};
+use crate::backup::history::survey::Reference;
 use crate::backup::store::scratch::unnamed_file;
 use crate::backup::store::source::{CLUSTER_VERSION, openshift_id_in};
 use crate::backup::{
@@ -123,7 +125,29 @@ impl BackupStore {
         self.check_writable().await?;
         let _turn = self.turns.acquire().await;
         let (backup, snapshot) = self.read_input(cluster, name, open, options).await?;
+        Box::pin(self.compare_import(&backup, &snapshot.file)).await?;
         Box::pin(self.put(backup, snapshot)).await
+    }
+
+    /// Warns if only the revision makes an import look newer than the last good data.
+    async fn compare_import(&self, import: &Backup, file: &File) -> Result<(), BackupError> {
+        let Some(past) = self.past(&import.cluster, import.openshift_id.as_deref()).await else {
+            return Ok(());
+        };
+        let good = past.good.unwrap_or(past.previous).backup;
+        if import.revision <= good.revision {
+            return Ok(());
+        }
+        let file = file.try_clone().map_err(unusable_file(&self.scratch))?;
+        let surveyed =
+            self.survey(file, import.file.clone().into(), vec![Reference::of(&good)]).await?;
+        let relation = match surveyed.continues(0) {
+            Continuity::Yes(_) => return Ok(()),
+            Continuity::No => "do NOT continue",
+            Continuity::Unknown => "are not proved to continue",
+        };
+        warn!(target: "hcp_etcd::unchecked", "the imported data have a higher revision, but {relation} the backup {}; they may lack its keys", good.id().escape_debug());
+        Ok(())
     }
 
     async fn read_input(
