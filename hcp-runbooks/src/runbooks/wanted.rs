@@ -3,7 +3,7 @@
 //! A recorded moment is folded into a local file, so a plan writes nothing, and a read-only store is
 //! enough. The journal keeps the recipe, from which a later process gets the same file.
 
-use hcp_etcd::backup::{Backup, FoldRecipe, Moment};
+use hcp_etcd::backup::{Backup, BackupError, DataChoice, FoldRecipe, Moment};
 use serde::{Deserialize, Serialize};
 
 use super::adapter::connection::Connections;
@@ -50,7 +50,20 @@ impl Wanted {
             return Ok((None, kept));
         }
         let cluster = connections.location.target.to_string();
-        let local = connections.store.fold_locally(&cluster, moment).await?;
+        let store = &connections.store;
+        let local = match store.fold_locally(&cluster, moment).await {
+            // The last good data may be a backup that no recording continues.
+            Err(error @ BackupError::NotRecorded { .. }) if moment == Moment::LastGood => {
+                let backup =
+                    Box::pin(store.choose(&cluster, &DataChoice::At(moment))).await?.backup;
+                return if backup.folded.is_none() {
+                    Ok((Some(backup), None))
+                } else {
+                    Err(error.into())
+                };
+            }
+            folded => folded?,
+        };
         if earlier.is_some_and(|backup| backup.revision == local.backup.revision) {
             return Ok((None, kept));
         }

@@ -7,18 +7,18 @@ use crate::runbooks::decision::{Decision, Site};
 use crate::runbooks::reason::Unplaced;
 use crate::runbooks::view::survivors::{MemberData, Survivors};
 
-/// Returns the data that can be seen without a pod on the volumes, and the newest backup.
+/// Returns the data that can be seen without a pod on the volumes, and the newest good backup.
 pub(crate) fn find(site: Site<'_>) -> Decision<Survivors> {
     let id = site.cluster()?.and_then(|cluster| cluster.openshift_id.as_deref());
     // The backup of an etcd that has lost its data has no id.
-    let backup =
-        site.backups()?.iter().find(|backup| id.is_none() || backup.openshift_id.as_deref() == id);
+    let mut good = site.backups()?.iter().filter(|backup| backup.open_loss().is_none());
+    let backup = good.find(|backup| id.is_none() || backup.openshift_id.as_deref() == id);
     compared_with(site, backup)
 }
 
 pub(crate) fn compared_with(site: Site<'_>, backup: Option<&Backup>) -> Decision<Survivors> {
     let flawed = backups::in_doubt(site, backup)?.into_iter().cloned().collect();
-    Ok(Survivors::read(site.etcd()?, backup, flawed))
+    Ok(Survivors::read(site.etcd()?, backup, site.backups()?, flawed))
 }
 
 /// Marks the members whose volumes no pod could mount, so that nobody waits for their readers.

@@ -18,6 +18,9 @@ pub struct Survivors {
     /// The entries of the store that cannot be used, and may be newer than `backup`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub flawed: Vec<Flawed>,
+    /// The members that may run on data from after an open loss. Their revisions prove nothing.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub after_loss: Vec<String>,
 }
 
 /// One member among the [`Survivors`].
@@ -76,22 +79,38 @@ impl MemberData {
 }
 
 impl Survivors {
-    pub(crate) fn read(etcd: &Etcd, backup: Option<&Backup>, flawed: Vec<Flawed>) -> Self {
+    /// `stored` has the backups of the cluster, the newest first.
+    pub(crate) fn read(
+        etcd: &Etcd,
+        backup: Option<&Backup>,
+        stored: &[Backup],
+        flawed: Vec<Flawed>,
+    ) -> Self {
         let members = etcd.members.iter().map(|member| Survivor {
             name: member.name.clone(),
             data: member.status.as_ref().map_or(MemberData::Unread, |status| MemberData::Running {
                 revision: status.revision,
             }),
         });
-        Self { members: members.collect(), backup: backup.cloned(), flawed }
+        let newest = stored.iter().find(|backup| backup.imported.is_none());
+        let after_loss = etcd.members.iter().filter(|member| {
+            newest.zip(member.status.as_ref().ok()).is_some_and(|(newest, status)| {
+                newest.loss_explains(status.cluster_id, status.revision)
+            })
+        });
+        let after_loss = after_loss.map(|member| member.name.clone()).collect();
+        Self { members: members.collect(), backup: backup.cloned(), flawed, after_loss }
     }
 
-    /// Returns the member with the highest revision, unless the backup is as new.
+    /// Returns the member with the highest revision, unless the backup is as new. Those in
+    /// [`after_loss`](Self::after_loss) do not count.
     #[must_use]
     pub fn newest_member(&self) -> Option<&Survivor> {
         // An empty etcd has revision 1.
         let saved = self.backup.as_ref().map_or(1, |backup| backup.revision);
-        let newer = self.members.iter().filter(|member| member.data.revision() > Some(saved));
+        let newer = self.members.iter().filter(|member| {
+            member.data.revision() > Some(saved) && !self.after_loss.contains(&member.name)
+        });
         newer.rev().max_by_key(|member| member.data.revision())
     }
 
@@ -131,6 +150,12 @@ impl fmt::Display for Survivors {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for Survivor { name, data } in &self.members {
             match data.revision() {
+                Some(revision) if self.after_loss.contains(name) => {
+                    writeln!(
+                        f,
+                        "  {name}  revision {revision}: may have only the data from after the loss ({data})"
+                    )?;
+                }
                 Some(revision) => {
                     writeln!(f, "  {name}  revision {revision}: {} ({data})", self.loss(revision))?;
                 }
@@ -196,6 +221,7 @@ mod tests {
                 members: members.collect(),
                 backup: saved.map(backup),
                 flawed: Vec::new(),
+                after_loss: Vec::new(),
             };
             assert_eq!(found.newest_member().map(|member| member.name.as_str()), newest);
             assert!(found.to_string().contains(text), "{found}");
@@ -203,10 +229,32 @@ mod tests {
     }
 
     #[test]
+    fn a_member_that_has_started_empty_is_not_recommended() {
+        let member = |(name, revision): (&str, u64)| Survivor {
+            name: name.to_owned(),
+            data: Running { revision },
+        };
+        let found = Survivors {
+            members: [("emptied", 90), ("intact", 7)].map(member).into(),
+            backup: Some(backup(5)),
+            flawed: Vec::new(),
+            after_loss: vec!["emptied".to_owned()],
+        };
+        assert_eq!(found.newest_member().unwrap().name, "intact");
+        assert!(found.to_string().contains("90: may have only the data from after the loss"));
+    }
+
+    #[test]
     fn an_entry_that_may_be_newer_than_the_backup_is_named() {
         let entry = r#"{"manifest": "a/b.json", "time": null, "flaw": {"id": "snapshot-lost"}}"#;
         let flawed = vec![serde_json::from_str(entry).unwrap()];
-        let text = Survivors { members: Vec::new(), backup: Some(backup(9)), flawed }.to_string();
+        let text = Survivors {
+            members: Vec::new(),
+            backup: Some(backup(9)),
+            flawed,
+            after_loss: Vec::new(),
+        }
+        .to_string();
         assert!(text.contains("not compared, and perhaps newer: a/b.json"), "{text}");
     }
 }
