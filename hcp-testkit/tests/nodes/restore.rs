@@ -109,10 +109,7 @@ async fn a_set_like_that_of_vcluster_is_restored() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn a_single_member_keeps_serving_until_its_restore_can_work() {
-    let (head, others) = VCLUSTER.split_once(",kv-1=").unwrap();
-    let manifest = format!("{head}\n{}", others.split_once('\n').unwrap().1)
-        .replace("replicas: 3", "replicas: 1");
-    let Some(chart) = Chart::install(&manifest, false).await else { return };
+    let Some(chart) = Chart::install(&single_member(), false).await else { return };
     let user = User::new();
     let protect = user.start(&format!("etcd protect main {SET} --no-drills"));
     user.sees_in_the_store("recorded from").await;
@@ -123,6 +120,7 @@ async fn a_single_member_keeps_serving_until_its_restore_can_work() {
     let restore = format!("etcd restore main {SET} --yes");
     assert!(user.run(&restore, 1).contains("add --save-survivor"));
     let saved = user.run(&format!("{restore} --save-survivor"), 0);
+    assert!(user.run(&restore, 1).contains("the imported backup"));
     let restore = format!(
         "{restore} {}",
         saved.split_once("any --at by ").unwrap().1.split(';').next().unwrap()
@@ -147,6 +145,41 @@ async fn a_single_member_keeps_serving_until_its_restore_can_work() {
     assert_has(&promised, "kv-0", chart.client("kv-0").await).await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: cargo xtask test --all"]
+async fn a_journal_binds_the_data_only_while_the_members_are_stopped() {
+    let Some(chart) = Chart::install(&single_member(), false).await else { return };
+    let user = User::new();
+    let protect = user.start(&format!("etcd protect main {SET} --no-drills"));
+    user.sees_in_the_store("recorded from").await;
+    let restore = format!("etcd restore main {SET} --yes --ignore-survivor --helper-image");
+    assert!(
+        user.run(&format!("{restore} localhost/etcd:3.6"), 3).contains("members are unchanged")
+    );
+    let promised = user.promised(&chart.writer).await;
+    drop(protect);
+
+    let restore = format!("{restore} {}", RealNodes::BUSYBOX);
+    let running = user.start(&restore);
+    let is_last_phase = |journal: &str| journal.contains(r#""phase":"start""#);
+    chart.wait_for("configmap/hcp-restore-kv", r".data.journal\.json", is_last_phase).await;
+    chart.wait_for("pod/kv-0", ".metadata.deletionTimestamp", str::is_empty).await;
+    drop(running);
+    assert_has(&promised, "kv-0", chart.client("kv-0").await).await;
+    assert!(user.run(&restore.replace("--yes", "--dry-run"), 0).contains("LOADS NO DATA"));
+    assert!(user.run("backup list main", 0).contains("branch 2, restored from"));
+
+    let all = etcd_client::DeleteOptions::new().with_all_keys();
+    chart.client("kv-0").await.delete("", Some(all)).await.unwrap();
+    assert!(!user.run(&restore, 0).contains("Resume"));
+    assert_has(&promised, "kv-0", chart.client("kv-0").await).await;
+}
+
+fn single_member() -> String {
+    let (head, others) = VCLUSTER.split_once(",kv-1=").unwrap();
+    format!("{head}\n{}", others.split_once('\n').unwrap().1).replace("replicas: 3", "replicas: 1")
+}
+
 /// Kills the command in each of these phases, and repeats it.
 async fn loses_all_and_is_restored(chart: &Chart, kills: &[&str]) {
     let user = User::new();
@@ -162,8 +195,6 @@ async fn loses_all_and_is_restored(chart: &Chart, kills: &[&str]) {
         kubeconfig.display()
     );
     let restore = user.as_advised(&restore).await;
-    // The writer has found the emptied etcd, whose revision may be higher by now.
-    let restore = format!("{restore} --ignore-survivor");
     for phase in kills {
         let _running = user.start(&restore);
         let is_reached = |journal: &str| {
