@@ -7,6 +7,8 @@ pub(super) mod endurance;
 pub(crate) mod metrics;
 #[cfg(feature = "metrics")]
 pub(super) mod protector;
+#[cfg(test)]
+mod released;
 pub(crate) mod restore;
 pub(super) mod schedule;
 pub(super) mod scheduler;

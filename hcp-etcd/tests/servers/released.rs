@@ -1,5 +1,7 @@
 //! Opens what released versions have stored, and what a newer one may store. Never change the files in `data/released/`.
 
+mod open_loss;
+
 use std::fs;
 use std::path::Path;
 
@@ -108,6 +110,21 @@ async fn a_logbook_keeps_newer_fields_and_a_newer_format_is_not_touched() {
     let refused = hands_off(&store, None).await.unwrap_err().to_string();
     assert!(refused.contains("has format 2"), "{refused}");
     assert_eq!(fs::read_to_string(&file).unwrap(), stored.to_string());
+}
+
+#[test]
+fn the_warnings_of_a_saved_diagnosis_open_whole() {
+    use hcp_etcd::diagnosis::{Diagnosis, Urgency, Warning};
+    let frozen = include_str!("../data/released/diagnosis-warnings.json");
+    let diagnosis: Diagnosis = from_str(frozen).unwrap();
+    assert_eq!(json!(diagnosis), from_str::<Value>(frozen).unwrap());
+    assert!(matches!(
+        diagnosis.warnings[..],
+        [
+            Warning::Space { size: 827_392, quota: 1_000_000, urgency: Urgency::Soon, .. },
+            Warning::Certificate { urgency: Urgency::Critical, .. },
+        ]
+    ));
 }
 
 #[test]

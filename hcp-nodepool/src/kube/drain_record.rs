@@ -241,3 +241,24 @@ impl DrainRecord<'_> {
         self.0.annotations().contains_key(annotation)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_frozen_progress_of_a_drain_opens() {
+        let started: Timestamp = "2027-01-02T12:00:00Z".parse().unwrap();
+        let after = |seconds| started + SignedDuration::from_secs(seconds);
+        let pod = json!({ "namespace": "shop", "name": "web", "uid": "1", "step": "Evict" });
+        let drain = json!({ "started": started, "state": "Waiting", "pods": [pod, pod] });
+        let mut drain: Drain = serde_json::from_value(drain).unwrap();
+        let frozen = std::fs::read("tests/data/released/drain-left-1.json").unwrap();
+        let mut node = KubeNode::default();
+        node.metadata.annotations = serde_json::from_slice(&frozen).unwrap();
+        assert_eq!(DrainRecord(&node).fewest_left(&drain, after(100)), (2, 90));
+        assert_eq!(DrainRecord(&node).stalled(&drain, after(100)).as_secs(), 10);
+        drain.pods.pop();
+        assert_eq!(DrainRecord(&node).stalled(&drain, after(100)).as_secs(), 0);
+    }
+}

@@ -368,3 +368,6 @@ async fn delete(pods: &Api<Pod>, pod: &Pod) -> Result<(), KubeError> {
     });
     answer(format!("delete the pod {name}"), deleting).await
 }
+
+#[cfg(test)]
+mod released;

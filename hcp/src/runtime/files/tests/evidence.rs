@@ -191,6 +191,14 @@ fn machines_that_a_restore_holds_are_shown_with_their_remedy() {
 }
 
 #[test]
+fn the_held_nodes_of_a_release_are_shown() {
+    let frozen = include_str!("../../../../tests/data/released/held-nodes-1.json");
+    let fleet = at_noon(&prod(|all| all[0]["metadata"]["annotations"] = frozen.parse().unwrap()));
+    let [problem] = &fleet.clusters[0].problems[..] else { panic!("{fleet}") };
+    assert!(problem.message.contains("paused: worker-1, worker-2, worker-3"), "{problem}");
+}
+
+#[test]
 fn a_pool_alone_is_judged() {
     let fleet = at_noon(&prod(|all| {
         set_condition(&mut all[1], "ValidReleaseImage", "False", "no such image");
