@@ -10,8 +10,8 @@ use futures_util::future::join_all;
 use crate::health::{ListedMember, MemberObservation, Status};
 use crate::topology::{ClusterId, EtcdUrl, MemberName, Topology, TopologyError, TopologyMember};
 
-use super::follow::Origin;
 use super::link::{Link, Reach};
+use super::origin::Origin;
 use super::{Client, ClientOptions, DiscoveryError, FailedEndpoint, probe};
 
 /// The parts of a discovered client.

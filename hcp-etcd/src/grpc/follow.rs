@@ -4,29 +4,19 @@ use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::select_ok;
-use tokio::time::Instant;
+use jiff::Timestamp;
 use tracing::info;
 
 use super::discovery::{Discovered, discover};
 use super::link::{Deadline, Link};
-use super::{Client, FailedEndpoint, Inner, probe};
+use super::origin::Origin;
+use super::{Client, Inner, probe};
 use crate::health::{ListedMember, ProbeError};
+use crate::snapshot::raised_revision;
 use crate::topology::{ClusterId, EtcdUrl, Topology, TopologyMember};
 
 /// The time after which a member without a usable address is looked for again.
 const SEARCH_AGAIN: Duration = Duration::from_secs(60);
-
-/// The input and the result of a discovery.
-#[derive(Clone)]
-pub(super) struct Origin {
-    endpoints: Vec<EtcdUrl>,
-    pub(super) failed: Vec<FailedEndpoint>,
-    cluster: ClusterId,
-    list: Vec<ListedMember>,
-    /// The number of members below which a removed member is missed.
-    expected: usize,
-    at: Instant,
-}
 
 /// The endpoints of a client lead to another cluster than before, at other addresses.
 #[non_exhaustive]
@@ -41,32 +31,20 @@ pub struct OtherCluster {
     pub is: ClusterId,
 }
 
-impl Origin {
-    pub(super) fn new(
-        endpoints: Vec<EtcdUrl>,
-        failed: Vec<FailedEndpoint>,
-        cluster: ClusterId,
-        mut list: Vec<ListedMember>,
-    ) -> Self {
-        list.sort_by_key(|member| member.id);
-        let expected = usual_size(list.len());
-        Self { endpoints, failed, cluster, list, expected, at: Instant::now() }
-    }
-
-    /// A restored cluster has new ids in the same place. A diagnosis reports that by itself.
-    fn may_become(&self, next: &Self) -> bool {
-        let has_place =
-            |new: &ListedMember| self.list.iter().any(|old| old.peer_urls == new.peer_urls);
-        self.cluster == next.cluster || next.list.iter().any(has_place)
-    }
+/// The answers of a member that has proved a quorum.
+struct ProvedList {
+    url: EtcdUrl,
+    members: Vec<ListedMember>,
+    revision: Option<u64>,
 }
 
 impl Client {
     /// Makes a [discovered](Self::discover) client use the present members and their addresses.
-    /// Other clones keep theirs. A client with a declared topology never changes.
+    /// Each clone follows by itself. A client with a declared topology never changes.
     ///
     /// Only a member list with a quorum counts. A removed member stays in the topology until
-    /// another one takes its place, so a diagnosis names it.
+    /// another one takes its place, so a diagnosis names it. A restore that raises the revision ends
+    /// that. So does an [acceptance](crate::Acceptor), for all clones.
     ///
     /// # Errors
     /// [`OtherCluster`] if the endpoints lead to another cluster. The client is then unchanged.
@@ -76,36 +54,43 @@ impl Client {
         inner.renew_tls().await;
         let listed = current_list(&inner).await;
         let lacks_address = inner.links.iter().any(|link| !link.has_address());
-        if listed.as_ref().is_some_and(|(_, list)| *list == known.list)
+        let has_accepted_removal = inner.links.len() > known.list.len().max(known.expected());
+        if listed.as_ref().is_some_and(|list| list.members == known.list)
+            && !has_accepted_removal
             && !(lacks_address && known.at.elapsed() > SEARCH_AGAIN)
         {
             return Ok(());
         }
-        let serving = listed.map(|(url, _)| url);
+        let serving = listed.map(|list| list.url);
         let Some(mut found) = Box::pin(self.search(known, serving)).await else { return Ok(()) };
         if !known.may_become(&found.origin) {
             return Err(OtherCluster { was: known.cluster, is: found.origin.cluster });
         }
-        found.origin.endpoints.clone_from(&known.endpoints);
-        found.origin.expected = found.origin.expected.max(known.expected);
-        let has_changed = found.origin.list != known.list;
+        found.origin.inherit(known);
+        let members = found.origin.list.clone();
+        let has_new_id = found.origin.cluster != known.cluster;
         let next = self.with_members(found);
-        if current_list(&next.inner).await.is_some() {
-            if has_changed {
-                info!(hosted_cluster = next.topology().name(), "the member list has changed");
-            }
-            *self = next;
+        let Some(proved) = current_list(&next.inner).await else { return Ok(()) };
+        *self = next;
+        if members != known.list {
+            info!(hosted_cluster = self.topology().name(), "the member list has changed");
+            known.expect_at_least(members.len());
+        }
+        // An emptied member that forms its own cluster has a new id too, but no raised revision.
+        let is_raised = proved.revision >= Some(raised_revision(0, Timestamp::UNIX_EPOCH));
+        if has_new_id && is_raised && proved.members == members {
+            self.forget_removed();
         }
         Ok(())
     }
 
     /// Stops missing the members that were removed.
     pub(crate) fn forget_removed(&mut self) {
-        let Some(mut origin) = self.inner.origin.clone() else { return };
+        let Some(origin) = self.inner.origin.clone() else { return };
         let is_listed = |link: &&Link| is_listed(&link.member, &origin.list);
         let links: Vec<_> =
             self.inner.links.iter().filter(is_listed).filter_map(Link::anew).collect();
-        origin.expected = usual_size(links.len());
+        origin.expect_only(links.len());
         if let Ok(topology) = Topology::new(links.iter().map(|link| link.member.clone())) {
             *self = self.with_members(Discovered { topology, links, origin });
         }
@@ -124,7 +109,7 @@ impl Client {
     }
 
     fn with_members(&self, Discovered { topology, mut links, origin }: Discovered) -> Self {
-        let missed = missed(self.topology().members(), topology.members(), origin.expected);
+        let missed = missed(self.topology().members(), topology.members(), origin.expected());
         let missed = missed.into_iter().filter_map(|member| Link::new(member.clone()).ok());
         links.extend(missed);
         links.sort_by(|a, b| a.member.name.cmp(&b.member.name));
@@ -140,24 +125,23 @@ impl Client {
     }
 }
 
-/// Returns the URL and the member list of the first member that proves a quorum.
-async fn current_list(inner: &Inner) -> Option<(EtcdUrl, Vec<ListedMember>)> {
+/// Returns the answers of the first member that proves a quorum.
+async fn current_list(inner: &Inner) -> Option<ProvedList> {
     let deadline = Deadline::after(inner.options.call_timeout());
     let asking = inner.links.iter().map(|link| {
         Box::pin(async move {
             let session = inner.session(link).await?;
-            probe::read(&session, deadline).await?;
-            let mut list = probe::list(&session, deadline).await?;
-            list.sort_by_key(|member| member.id);
-            Ok::<_, ProbeError>((link.member.client_url.clone(), list))
+            let revision = probe::read(&session, deadline).await?.position.map(|at| at.revision);
+            let mut members = probe::list(&session, deadline).await?;
+            members.sort_by_key(|member| member.id);
+            Ok::<_, ProbeError>(ProvedList {
+                url: link.member.client_url.clone(),
+                members,
+                revision,
+            })
         })
     });
     select_ok(asking.collect::<Vec<_>>()).await.ok().map(|(first, _)| first)
-}
-
-/// Rounds down to an odd size, because an even one is usually the middle of a replacement.
-const fn usual_size(members: usize) -> usize {
-    members.saturating_sub(1) | 1
 }
 
 fn is_listed(member: &TopologyMember, list: &[ListedMember]) -> bool {

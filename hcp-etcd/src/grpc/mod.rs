@@ -15,6 +15,7 @@ mod inspect;
 #[cfg(feature = "backup")]
 pub(crate) mod keys;
 mod link;
+mod origin;
 mod peers;
 mod performance;
 mod probe;
@@ -46,8 +47,8 @@ use crate::health::{Observation, ProbeError};
 use crate::recovery::{ApiError, Depth};
 use crate::topology::{EtcdUrl, MemberName, Topology};
 
-use follow::Origin;
 use link::{Link, Session};
+use origin::Origin;
 
 pub(crate) use connect::Renewal;
 pub use discovery_error::{DiscoveryError, FailedEndpoint};
