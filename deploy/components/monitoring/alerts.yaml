@@ -14,6 +14,16 @@ spec:
           annotations:
             summary: "No replica of hcp is scraped, so all its other alerts are silent."
             runbook_url: docs/ALERTS.md#hcpdown
+        - alert: HcpProtectorDown
+          expr: |
+            group by (cluster, hosted_cluster) (last_over_time(hcp_protector_ready[1d]))
+            unless on (cluster) hcp_protector_ready
+            unless on () absent(hcp_stale)
+          for: 5m
+          labels: {severity: critical}
+          annotations:
+            summary: "No protector of {{ $labels.cluster }} is scraped, so its etcd may get no backups."
+            runbook_url: docs/ALERTS.md#hcpprotectordown
         - alert: HcpManagementApiDown
           expr: |
             max(hcp_problems{reason="api-down"})

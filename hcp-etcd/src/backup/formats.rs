@@ -24,6 +24,7 @@ pub(super) mod pipe;
 pub(super) mod refusal;
 pub(super) mod run;
 pub(super) mod sample;
+pub(super) mod settings;
 pub(super) mod signatures;
 #[cfg(feature = "signatures")]
 pub(super) mod signing_keys;

@@ -108,7 +108,9 @@ pub use store::{BackupStore, Chosen, DataChoice, LocalFold};
 pub use tasks::continuous::{Recorder, Recording};
 pub use tasks::drills::{DrillState, Drills};
 #[cfg(feature = "metrics")]
-pub use tasks::protector::{Problem, ProblemReason, ProtectError, Protection, Protector};
+pub use tasks::protector::{
+    Problem, ProblemReason, ProtectError, Protection, Protector, ProtectorMetrics,
+};
 pub use tasks::restore::{HostOptions, HostRestore, HostRestored, RestoreRequest};
 pub use tasks::schedule::Schedule;
 pub use tasks::scheduler::Backups;

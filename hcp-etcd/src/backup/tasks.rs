@@ -1,5 +1,6 @@
 //! The parts that run: schedules, recorders, drills and restores.
 
+mod allowance;
 pub(super) mod continuous;
 pub(super) mod drills;
 pub(super) mod endurance;

@@ -74,6 +74,13 @@ impl Keys {
         }
     }
 
+    /// Returns the number of all keys. The member reads only its index for that.
+    pub(crate) async fn total(&self) -> Result<u64, ApiError> {
+        let options = GetOptions::new().with_all_keys().with_count_only();
+        let counting = async { self.kv().await?.get("", Some(options)).await };
+        Ok(self.call("Range", counting).await?.count().unsigned_abs())
+    }
+
     /// Reads up to [`BATCH`] keys as they were at a revision.
     pub(crate) async fn read(
         &self,

@@ -222,6 +222,16 @@ impl Session {
         }
     }
 
+    /// Returns `true` if the member refuses a read without a login, or `None` if it does not answer.
+    #[cfg(feature = "backup")]
+    pub(super) async fn needs_login(&self, deadline: Deadline) -> Option<bool> {
+        let options = etcd_client::GetOptions::new().with_serializable().with_count_only();
+        match deadline.bound("Range", self.local.kv_client().get("health", Some(options))).await {
+            Ok(_) => Some(false),
+            Err(error) => (error.kind == Kind::Unauthorized).then_some(true),
+        }
+    }
+
     /// Corrects the error of a call with a login, if the member has no leader to confirm the login.
     pub(super) async fn after_login<T>(&self, answer: Reply<T>) -> Reply<T> {
         match answer {

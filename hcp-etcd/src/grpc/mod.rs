@@ -1,6 +1,8 @@
 //! [`Client`]: probes, changes and snapshots of real members, over gRPC.
 
 mod alarms;
+#[cfg(feature = "backup")]
+pub(crate) mod auth;
 mod change;
 mod classify;
 mod connect;

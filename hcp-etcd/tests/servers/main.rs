@@ -14,6 +14,8 @@ mod monitor;
 mod performance;
 #[cfg(feature = "kube")]
 mod pods;
+#[cfg(all(feature = "backup", feature = "metrics"))]
+mod protector;
 #[cfg(all(feature = "backup", feature = "kube"))]
 mod released;
 #[cfg(feature = "grpc")]

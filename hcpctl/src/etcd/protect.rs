@@ -8,7 +8,7 @@ use anyhow::{Context as _, Result};
 use hcp::etcd::backup::{ProblemReason, ProtectError, Protection, Protector, Schedule};
 use tokio::net::TcpListener;
 use tokio::sync::watch::Receiver;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::duration;
@@ -118,14 +118,18 @@ impl Protect {
 
 /// Prints each change of the state. Never ends.
 async fn narrate(name: &str, mut states: Receiver<Protection>) -> Result<Exit> {
-    let (mut last, mut repeated) = (Protection::default(), Instant::now());
-    while states.changed().await.is_ok() {
-        let state = states.borrow_and_update().clone();
-        for problem in state.problems.iter().filter(|problem| !last.problems.contains(problem)) {
+    let mut last = Protection::default();
+    let mut repeated = Instant::now();
+    // A problem that was held back is printed later, even if the state stays as it is.
+    while !matches!(timeout(REPEAT, states.changed()).await, Ok(Err(_))) {
+        let mut state = states.borrow_and_update().clone();
+        for problem in state.problems.iter_mut().filter(|problem| !last.problems.contains(problem))
+        {
             // While etcd is down, each attempt of the recorder names another member.
             if problem.reason == ProblemReason::RecordingBehind {
-                let is_known = last.problems.iter().any(|it| it.reason == problem.reason);
-                if is_known && repeated.elapsed() < REPEAT {
+                let printed = last.problems.iter().find(|it| it.reason == problem.reason);
+                if let Some(printed) = printed.filter(|_| repeated.elapsed() < REPEAT) {
+                    problem.clone_from(printed);
                     continue;
                 }
                 repeated = Instant::now();

@@ -5,6 +5,7 @@ mod hosts;
 mod losses;
 mod months;
 mod plans;
+mod protector;
 mod restores;
 mod shared;
 mod stateful_set;

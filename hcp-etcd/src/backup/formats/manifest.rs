@@ -105,6 +105,9 @@ pub struct Backup {
 pub(in crate::backup) struct Source {
     /// The space quota in bytes, with which a drill runs.
     pub(in crate::backup) quota: Option<u64>,
+    /// The users, members and alarms shortly before the snapshot. Version 0.1.3 has stored none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(in crate::backup) settings: Option<super::settings::Settings>,
     /// The hash shortly before the snapshot, by which a recorder recognizes the history.
     pub(in crate::backup) hash: Option<HashKv>,
 }

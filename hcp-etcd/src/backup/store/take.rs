@@ -5,6 +5,7 @@ use tracing::warn;
 
 use crate::backup::formats::error::unusable_file;
 use crate::backup::formats::manifest::{PLAIN_FORMAT, Source, check_name, new_file};
+use crate::backup::formats::settings::Settings;
 use crate::backup::history::placement::Past;
 use crate::backup::history::survey::Surveyed;
 use crate::backup::store::growing::Growing;
@@ -89,6 +90,8 @@ impl BackupStore {
             past = Box::pin(self.past(cluster, id.as_deref())).await;
             id
         };
+        // This is read first, so that a change during the snapshot leads to another backup.
+        let auth = client.auth_state(from).await;
         let file = new_file(slot);
         let receive =
             |from| Box::pin(self.receive(client, from, cluster_id, cluster, &file, past.as_ref()));
@@ -128,6 +131,7 @@ impl BackupStore {
             mass_deletion: None,
             ancestry: None,
             source: Some(Box::new(Source {
+                settings: seen.map(|member| Settings::of(member, auth)),
                 quota: status.and_then(|status| status.db_size_quota),
                 hash,
             })),

@@ -1,19 +1,25 @@
 //! [`Protector`]: watches, backs up, records and drills one etcd for as long as it runs.
 
+mod acceptance;
 mod endpoint;
 mod guard;
+mod metrics;
 mod problems;
+mod publisher;
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use prometheus_client::registry::Registry;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use self::endpoint::Exporter;
+pub use self::metrics::ProtectorMetrics;
 pub use self::problems::{Problem, ProblemReason, Protection};
+use self::publisher::Publisher;
 use crate::backup::{BackupError, BackupStore, Retention, Schedule};
 #[cfg(feature = "kube")]
 use crate::kube::HostedEtcd;
@@ -47,7 +53,7 @@ pub struct Protector {
     keep: Duration,
     drills: Option<Schedule>,
     listener: Option<TcpListener>,
-    state: watch::Sender<Protection>,
+    state: Publisher,
 }
 
 #[derive(Debug)]
@@ -100,6 +106,7 @@ impl Protector {
 
     fn of(store: BackupStore, cluster: String, target: Target) -> Self {
         Self {
+            state: Publisher::new(&cluster),
             store,
             cluster,
             target,
@@ -109,7 +116,6 @@ impl Protector {
             keep: DAY,
             drills: Some(Schedule::every(DAY)),
             listener: None,
-            state: watch::Sender::default(),
         }
     }
 
@@ -148,7 +154,15 @@ impl Protector {
         self
     }
 
-    /// Returns a channel with the state.
+    /// Puts the metrics into your registry. A [listener](Self::with_listener) then serves only
+    /// `/readyz` and `/livez`. By default, a protector has its own registry.
+    #[must_use]
+    pub fn with_metrics(mut self, metrics: &ProtectorMetrics) -> Self {
+        self.state.metrics = Some(metrics.clone());
+        self
+    }
+
+    /// Returns a channel with the state. Once the protector has ended or is dropped, it is not ready.
     #[must_use]
     pub fn subscribe(&self) -> watch::Receiver<Protection> {
         self.state.subscribe()
@@ -162,11 +176,15 @@ impl Protector {
         if self.drills.is_some() {
             self.store.check_drills().await.map_err(ProtectError::NoDrills)?;
         }
-        let (listener, exporter) =
-            (self.listener.take(), Exporter::new(&self.cluster, self.subscribe()));
+        let listener = self.listener.take();
+        let mut registry = None;
+        let register = || ProtectorMetrics::register(registry.insert(Registry::default()));
+        let metrics = self.state.metrics.get_or_insert_with(register).etcd().clone();
+        let exporter = Exporter { registry, state: self.subscribe() };
+        self.state.publish(Protection::default());
         let protecting = async {
             while let Some(client) = stop.run_until_cancelled(self.connect()).await {
-                Box::pin(self.guard(client?, &exporter.metrics, &stop)).await?;
+                Box::pin(self.guard(client?, &metrics, &stop)).await?;
             }
             Ok(())
         };
@@ -180,15 +198,13 @@ impl Protector {
         loop {
             match Box::pin(self.target.client()).await {
                 Ok(client) => return Ok(client.with_name(&self.cluster)),
-                Err(error) if error.is_retryable() => self.publish(Protection::unconnected(&error)),
+                Err(error) if error.is_retryable() => {
+                    self.state.publish(Protection::unconnected(&error));
+                }
                 Err(error) => return Err(error.into()),
             }
             sleep(self.period).await;
         }
-    }
-
-    fn publish(&self, next: Protection) {
-        self.state.send_if_modified(|state| std::mem::replace(state, next) != *state);
     }
 }
 

@@ -1,5 +1,8 @@
 //! [`Backups`]: takes the backups of one cluster on a schedule.
 
+mod change;
+mod checks;
+
 use std::error::Error;
 use std::fmt;
 use std::sync::Arc;
@@ -15,6 +18,8 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
+use self::change::EtcdState;
+use self::checks::ChangeChecks;
 use crate::clock::{Clock, SystemClock};
 use crate::grpc::Client;
 use crate::recovery::Depth;
@@ -72,6 +77,11 @@ pub struct Backups {
     retention: Retention,
     attach: Option<Attach>,
     versions: Option<Versions>,
+    checks: Option<Box<ChangeChecks>>,
+    /// The state that needs an extra backup, until the store has one.
+    changed: Option<EtcdState>,
+    /// `true` if the limit for extra backups has counted `changed`.
+    is_counted: bool,
     permits: Arc<Semaphore>,
     on_deletion: Box<dyn Fn(&Backup) + Send + Sync>,
     replica: Claimant,
@@ -100,6 +110,9 @@ impl Backups {
             claim: None,
             attach: None,
             versions: None,
+            checks: None,
+            changed: None,
+            is_counted: false,
             permits: Arc::new(Semaphore::new(1)),
             on_deletion: Box::new(|_| ()),
             reached: None,
@@ -158,6 +171,27 @@ impl Backups {
         self
     }
 
+    /// Compares etcd with its newest backup in each `period`, and takes an extra backup if users,
+    /// roles, voters or alarms have changed. A [`Recorder`](crate::backup::Recorder) stores none of these.
+    /// A deletion of half of all keys, a lower revision and a new cluster id cause a backup too.
+    ///
+    /// Four extra backups may follow each other, and then one in twelve periods. By default, there
+    /// are no checks. They keep the connections open, and need no further permission.
+    #[must_use]
+    pub fn with_change_checks(mut self, period: Duration) -> Self {
+        self.checks = Some(Box::new(ChangeChecks::new(period)));
+        self
+    }
+
+    /// Suspends the checks while this recorder has a problem.
+    #[cfg(feature = "metrics")]
+    pub(super) fn beside(mut self, recorder: &crate::backup::Recorder) -> Self {
+        if let Some(checks) = &mut self.checks {
+            checks.recording = Some(recorder.subscribe());
+        }
+        self
+    }
+
     /// Holds a permit while it talks to etcd. Share the permits between many clusters, so that they do not all connect at the full hour.
     #[must_use]
     pub fn with_permits(mut self, permits: Arc<Semaphore>) -> Self {
@@ -200,6 +234,7 @@ impl Backups {
     /// # Errors
     /// A [fatal](BackupError::is_fatal) error that has lasted for a minute, such as a wrong password. While etcd or the store
     /// is only down or full, the schedule keeps trying, and [`problem`](Self::problem) has the error.
+    /// The same holds for each failure to delete expired backups.
     pub async fn try_run(mut self, stop: CancellationToken) -> Result<(), Arc<BackupError>> {
         self.run_until(&stop, true).await
     }
@@ -221,9 +256,8 @@ impl Backups {
             loop {
                 let (permit, client) = (permits.acquire().await, self.client.clone());
                 // Boxed, so that a waiting scheduler needs little memory.
-                let mut pause = client.briefly(Box::pin(self.turn())).await;
+                let (mut pause, problem) = client.briefly(Box::pin(self.turn())).await;
                 drop(permit);
-                let problem = self.problem.borrow().clone();
                 if may_give_up && endurance.is_exhausted(problem.as_deref(), ROTATION) {
                     return problem.map_or(Ok(()), Err);
                 } else if may_give_up && problem.is_some() {
@@ -231,11 +265,7 @@ impl Backups {
                 } else {
                     backoff = FIRST_RETRIES.build();
                 }
-                let versions = self.versions.as_ref().filter(|_| problem.is_none());
-                tokio::select! {
-                () = tokio::time::sleep(pause) => {}
-                Some(()) = OptionFuture::from(versions.map(Versions::until_due)) => {}
-                }
+                self.wait(pause, problem.is_some()).await;
             }
         };
         let ended = stop.run_until_cancelled(working).await;
@@ -243,35 +273,78 @@ impl Backups {
         ended.unwrap_or(Ok(()))
     }
 
-    /// Takes and deletes the backups that are due, and returns the pause before the next turn.
-    async fn turn(&mut self) -> Duration {
+    /// Waits until the pause is over, or an extra backup is needed.
+    async fn wait(&mut self, pause: Duration, has_failed: bool) {
+        let versions = self.versions.as_ref().filter(|_| !has_failed);
+        let checking = self.checks.as_mut().and_then(|checks| {
+            let newest = self.newest.borrow().clone()?;
+            Some(checks.until_change(self.client.clone(), newest).boxed())
+        });
+        tokio::select! {
+            () = tokio::time::sleep(pause) => {}
+            Some(()) = OptionFuture::from(versions.map(Versions::until_due)) => {}
+            Some(state) = OptionFuture::from(checking) => {
+                self.reached = Some((state.at, state.revision));
+                self.changed = Some(state);
+                self.is_counted = false;
+            }
+        }
+    }
+
+    /// Takes and deletes the backups that are due. Returns the pause before the next turn, and the
+    /// error that has prevented a backup.
+    async fn turn(&mut self) -> (Duration, Option<Arc<BackupError>>) {
         let turn = self.work().await;
         self.release().await;
+        let unpruned = self
+            .prune()
+            .await
+            .err()
+            .map(|error| self.report(error, "the deletion of expired backups"));
         match turn {
             Ok(Some(next)) => {
                 let members = self.client.observe(Depth::Status).await.members.into_iter();
                 let revision = members.filter_map(|it| Some(it.status.ok()?.revision)).max();
                 self.reached = revision.map(|revision| (SystemClock.now(), revision));
-                let _ = self.problem.send_replace(None);
+                self.changed = None;
+                let longest = if unpruned.is_some() { RETRY } else { LOOK };
+                let _ = self.problem.send_replace(unpruned);
                 let pause = Duration::try_from(next.duration_since(SystemClock.now()));
-                pause.unwrap_or_default().min(LOOK)
+                (pause.unwrap_or_default().min(longest), None)
             }
-            Ok(None) => CLAIM_POLL,
+            Ok(None) => (CLAIM_POLL, None),
             Err(error) => {
-                let (hosted_cluster, cause) = (self.client.topology().name(), &error as &dyn Error);
-                warn!(
-                    hosted_cluster,
-                    error = cause,
-                    "a backup or the deletion of expired backups has failed; trying again"
-                );
-                let _ = self.problem.send_replace(Some(Arc::new(error)));
-                #[cfg(feature = "metrics")]
-                self.metrics.iter().for_each(OfCluster::failed);
+                let error = self.report(error, "a backup");
+                let _ = self.problem.send_replace(Some(Arc::clone(&error)));
                 let extra = self.versions.as_ref().filter(|_| self.is_extra());
                 let pause = extra.and_then(|versions| versions.retry_after(SystemClock.now()));
-                pause.unwrap_or(RETRY).min(RETRY)
+                (pause.unwrap_or(RETRY).min(RETRY), Some(error))
             }
         }
+    }
+
+    fn report(&self, error: BackupError, work: &str) -> Arc<BackupError> {
+        let hosted_cluster = self.client.topology().name();
+        warn!(hosted_cluster, error = &error as &dyn Error, "{work} has failed; trying again");
+        #[cfg(feature = "metrics")]
+        self.metrics.iter().for_each(OfCluster::failed);
+        Arc::new(error)
+    }
+
+    /// Returns the time of a change that the newest backup lacks. Another process may have stored it.
+    fn extra_slot(&mut self, newest: Option<&Backup>) -> Option<Timestamp> {
+        let state = self.changed?;
+        let change = state.change_since(newest?)?;
+        // After a failure, the retries have their own pauses.
+        if !std::mem::replace(&mut self.is_counted, true) {
+            info!(
+                hosted_cluster = self.client.topology().name(),
+                ?change,
+                "an extra backup is due"
+            );
+            self.checks.as_mut()?.spend();
+        }
+        Some(state.at)
     }
 
     /// Takes the backup that is due, if there is one. Returns the time of the next one, or `None` if another replica is
@@ -308,6 +381,7 @@ impl Backups {
             // The scheduled backup comes first.
             slot = versions.due(now).filter(|_| versions.stored_at >= slot).unwrap_or(slot);
         }
+        slot = self.extra_slot(newest.as_ref()).map_or(slot, |extra| extra.min(now).max(slot));
         #[cfg(feature = "metrics")]
         self.metrics.iter().for_each(|metrics| metrics.found(newest.as_ref()));
         // If etcd does not answer, the backup may belong to another cluster.
@@ -321,7 +395,6 @@ impl Backups {
             is_new
         });
         if is_taken {
-            self.prune().await?;
             return Ok(next);
         }
         // An unusable backup keeps its name, so this one needs another.
@@ -352,7 +425,13 @@ impl Backups {
         name: Timestamp,
         has_snapshot: bool,
     ) -> Result<bool, BackupError> {
-        self.claim = self.replica.claim(&self.store, &self.cluster, slot).await?;
+        self.claim = match self.replica.claim(&self.store, &self.cluster, slot).await {
+            // The store keeps the expired claim of a killed replica. A claim only saves work.
+            Err(BackupError::Store { action: "delete", .. }) => {
+                return Box::pin(self.take_whole(name, has_snapshot)).await.map(|()| true);
+            }
+            claim => claim?,
+        };
         let Some(claim) = self.claim.clone() else { return Ok(false) };
         // Another replica may have finished, and given up its claim, since the listing.
         if self.store.has_manifest(&self.cluster, name).await? {
@@ -412,7 +491,7 @@ impl Backups {
         #[cfg(feature = "metrics")]
         self.metrics.iter().for_each(|metrics| metrics.took(&backup, took));
         self.unpruned = Some(backup);
-        self.prune().await
+        Ok(())
     }
 
     /// Deletes what has expired. Otherwise, a full store would wait for a success that cannot come.
@@ -428,6 +507,7 @@ impl Backups {
 
     async fn prune(&mut self) -> Result<(), BackupError> {
         let Some(good) = &self.unpruned else { return Ok(()) };
+        let _turn = self.store.turns.acquire().await;
         let report = |expired: &Backup| self.report_deletion(expired);
         self.store.prune_after(Some(good), &self.cluster, &self.retention, &report).await?;
         self.unpruned = None;

@@ -130,7 +130,14 @@ fn one_cause_gives_one_alert_with_two_replicas() {
         &[series("x", &format!("{effects} a:node-pool c:pod-failing")), marks.collect()].concat(),
         ":HcpSharedCause a:HcpClusterNeedsAttention c:HcpPodFailing",
     );
-    let cases: Vec<_> = cases.chain([case(&[], ":HcpDown"), standby, shared]).collect();
+    // The protector of `b` has moved to another pod, and that of `c` is gone.
+    let protectors = [("a", "w", 70), ("b", "x", 9), ("b", "y", 70), ("c", "z", 9)].map(|(cluster, pod, minutes)| {
+        json!({ "series": format!("hcp_protector_ready{{cluster='{cluster}', pod='{pod}'}}"), "values": format!("1+0x{minutes}") })
+    });
+    let all_gone = case(&protectors[3..], ":HcpDown");
+    let one_gone = case(&[series("w", ""), protectors.into()].concat(), "c:HcpProtectorDown");
+    let cases: Vec<_> =
+        cases.chain([case(&[], ":HcpDown"), standby, shared, all_gone, one_gone]).collect();
     let (rules, directory) =
         (serde_saphyr::from_str::<Value>(RULES).unwrap(), tempfile::tempdir().unwrap());
     for (name, content) in [

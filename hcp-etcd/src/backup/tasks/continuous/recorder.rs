@@ -26,14 +26,16 @@ use crate::backup::formats::chain::ChainId;
 use crate::backup::formats::clock_watch::ClockWatch;
 use crate::backup::formats::error::not_recorded;
 use crate::backup::formats::last_proof::LastProof;
+use crate::backup::tasks::allowance::Allowance;
 use crate::backup::tasks::endurance::Endurance;
 #[cfg(feature = "metrics")]
 use crate::backup::tasks::metrics::TimeMetric;
 use crate::backup::{BackupError, BackupStore};
 use crate::grpc::Client;
 use crate::health::HashKv;
+use crate::topology::ClusterId;
 
-/// The number of periods between two looks at the store, and at least between two backups of the recorder itself.
+/// The number of periods between two looks at the store, and in the long run between two unscheduled backups.
 pub(in crate::backup) const PERIODS: u32 = 12;
 /// The time in which a recorder that is stopped must store its last segment.
 const STOP_TIMEOUT: Duration = Duration::from_secs(3);
@@ -81,6 +83,8 @@ pub struct Recording {
     pub revision: u64,
     /// The error since that proof, if there was one.
     pub problem: Option<Arc<BackupError>>,
+    /// The refusal of the store to delete old segments. The recording goes on, but the store grows.
+    pub refused_deletion: Option<Arc<BackupError>>,
 }
 
 /// The facts that a recorder keeps from one session to the next.
@@ -95,8 +99,9 @@ struct Memory {
     settled_steps: u64,
     /// The number of sessions in a row that have cost etcd a hash, and have proved nothing.
     fruitless: u32,
-    /// The earliest time for another backup.
-    next_base: Option<Instant>,
+    /// The time of the last attempt at a backup, and the cluster that has answered then.
+    last_base: Option<(Instant, ClusterId)>,
+    bases: Allowance,
     /// The time of the next hash. Sessions may be shorter than its period.
     next_hash: Option<Instant>,
     /// The earliest time at which a failure is logged again.
@@ -362,8 +367,11 @@ impl Recorder {
         let mut memory = self.memory();
         (memory.cursor, memory.fruitless) = (Some(cursor.clone()), 0);
         memory.endurance = Endurance::default();
-        let (proved, revision) = (Some(cursor.proved), cursor.revision());
-        let _ = self.state.send_replace(Recording { proved, revision, problem: None });
+        self.state.send_modify(|state| {
+            state.proved = Some(cursor.proved);
+            state.revision = cursor.revision();
+            state.problem = None;
+        });
         #[cfg(feature = "metrics")]
         self.metric.iter().for_each(|metric| metric.set(cursor.proved));
     }

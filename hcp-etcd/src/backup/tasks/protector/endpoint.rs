@@ -10,10 +10,7 @@ use hyper::server::conn::http1::Builder;
 use hyper::service::service_fn;
 use hyper::{Response, StatusCode};
 use hyper_util::rt::TokioIo;
-use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::encoding::text::encode;
-use prometheus_client::metrics::family::Family;
-use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
 use prometheus_client::registry::Registry;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch::Receiver;
@@ -21,47 +18,19 @@ use tokio::time::{sleep, timeout};
 use tracing::warn;
 
 use super::Protection;
-use crate::EtcdMetrics;
 
 /// The number of connections that are served at the same time, and the time that each one gets.
 const CONNECTIONS: usize = 32;
 const PATIENCE: Duration = Duration::from_secs(10);
 const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
-/// The metrics have the names and labels of the runtime for hosted clusters, so its alerts apply.
 pub(super) struct Exporter {
-    pub(super) metrics: EtcdMetrics,
-    registry: Registry,
-    problems: Family<ProblemLabels, Gauge>,
-    cluster: String,
-    state: Receiver<Protection>,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct ProblemLabels {
-    cluster: String,
-    hosted_cluster: String,
-    reason: String,
-    severity: &'static str,
+    /// `None` if the host serves the metrics.
+    pub(super) registry: Option<Registry>,
+    pub(super) state: Receiver<Protection>,
 }
 
 impl Exporter {
-    pub(super) fn new(cluster: &str, state: Receiver<Protection>) -> Self {
-        let (mut registry, problems) = (Registry::default(), Family::default());
-        let metrics = EtcdMetrics::register(registry.sub_registry_with_prefix("hcp_etcd"));
-        registry.register(
-            "hcp_problems",
-            "The number of problems for each reason that has any",
-            problems.clone(),
-        );
-        registry.register(
-            "hcp_stale",
-            "Always 0; its absence shows that this program is down",
-            ConstGauge::new(0_i64),
-        );
-        Self { metrics, registry, problems, cluster: cluster.to_owned(), state }
-    }
-
     pub(super) async fn serve(&self, listener: Option<TcpListener>) -> Infallible {
         let Some(listener) = listener else { return pending().await };
         let mut connections = FuturesUnordered::new();
@@ -94,7 +63,7 @@ impl Exporter {
         let reasons =
             state.problems.iter().flat_map(|problem| [problem.reason.id(), "\n".to_owned()]);
         let (status, body) = match path {
-            "/metrics" => (StatusCode::OK, self.exposition(&state)),
+            "/metrics" => self.exposition(),
             "/livez" => (StatusCode::OK, "ok\n".to_owned()),
             "/readyz" if state.is_ready => {
                 (StatusCode::OK, "ready\n".to_owned() + &reasons.collect::<String>())
@@ -112,18 +81,16 @@ impl Exporter {
         response
     }
 
-    fn exposition(&self, state: &Protection) -> String {
-        self.problems.clear();
-        for problem in &state.problems {
-            let (cluster, hosted_cluster) = (self.cluster.clone(), self.cluster.clone());
-            let (reason, severity) = (problem.reason.id(), problem.reason.severity());
-            self.problems
-                .get_or_create(&ProblemLabels { cluster, hosted_cluster, reason, severity })
-                .inc();
-        }
+    fn exposition(&self) -> (StatusCode, String) {
+        let Some(registry) = &self.registry else {
+            return (
+                StatusCode::NOT_FOUND,
+                "this program serves its metrics elsewhere\n".to_owned(),
+            );
+        };
         let mut text = String::new();
         // Writing to a `String` cannot fail.
-        let _ = encode(&mut text, &self.registry);
-        text
+        let _ = encode(&mut text, registry);
+        (StatusCode::OK, text)
     }
 }

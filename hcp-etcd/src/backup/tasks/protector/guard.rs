@@ -1,24 +1,19 @@
 //! Runs the parts of a [`Protector`] side by side, and looks after what none of them owns.
 
-use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::sync::Arc;
 
 use tokio::sync::watch::{Receiver, Sender};
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
-use tracing::warn;
 
+use super::acceptance::{LossWatch, follows_restore};
 use super::problems::Seen;
 use super::{ProtectError, Protector};
-use crate::backup::store::source::followed;
 use crate::backup::tasks::continuous::PERIODS;
 use crate::backup::{Backup, Backups, Drills, Recorder};
 use crate::clock::{Clock as _, SystemClock};
-use crate::snapshot::is_restored;
-use crate::{
-    Acceptor, Client, ClusterState, Diagnosis, EtcdMetrics, Monitor, MonitorConfig, Report,
-};
+use crate::{Acceptor, Client, ClusterState, EtcdMetrics, Monitor, MonitorConfig, Report};
 
 type Reports = Receiver<Option<Arc<Report>>>;
 
@@ -30,30 +25,36 @@ impl Protector {
         metrics: &EtcdMetrics,
         stop: &CancellationToken,
     ) -> Result<(), ProtectError> {
-        let (store, cluster, stop) = (&self.store, &*self.cluster, &stop.child_token());
+        let Self { store, cluster, .. } = self;
+        let stop = &stop.child_token();
         let mut pace = MonitorConfig::default();
         pace.interval = pace.interval.min(self.period);
         let monitor = Monitor::new(client.clone()).with_config(pace).with_metrics(metrics);
-        let backups = Backups::new(store.clone(), cluster, client.clone())
-            .with_schedule(self.schedule)
-            .with_retention(self.retention.clone())
-            .with_metrics(metrics);
         let recorder = Recorder::new(store.clone(), cluster, client.clone())
             .with_period(self.period)
             .keeping(self.keep)
+            .with_metrics(metrics);
+        let backups = Backups::new(store.clone(), cluster, client.clone())
+            .with_schedule(self.schedule)
+            .with_retention(self.retention.clone())
+            .with_change_checks(self.period)
+            .beside(&recorder)
             .with_metrics(metrics);
         let drills = self.drills.map(|schedule| {
             Drills::new(store.clone(), cluster, schedule).with_metrics(metrics, cluster)
         });
 
-        let (reports, acceptor, stored) =
-            (monitor.subscribe(), monitor.acceptor(), Sender::new(None));
-        let (newest, failure, progress) =
-            (backups.subscribe(), backups.problem(), recorder.subscribe());
+        let reports = monitor.subscribe();
+        let acceptor = monitor.acceptor();
+        let stored = Sender::new(None);
+        let newest = backups.subscribe();
+        let failure = backups.problem();
+        let progress = recorder.subscribe();
         let drilled = drills.as_ref().map(Drills::subscribe);
         let backup_metrics = metrics.backup.of_cluster(client.topology().name());
         let publishing = async {
             let since = SystemClock.now();
+            let mut loss = LossWatch::default();
             loop {
                 let seen = Seen {
                     report: reports.borrow().clone(),
@@ -66,11 +67,16 @@ impl Protector {
                     recording: progress.borrow().clone(),
                     since,
                 };
-                // The scheduler does not know the backups of the recorder, or those for new members.
+                // The scheduler does not know the backups of the recorder.
                 if seen.newest.is_some() {
                     backup_metrics.found(seen.newest.as_ref());
                 }
-                self.publish(seen.judge(&self.schedule, self.period, SystemClock.now()));
+                if let Some((newest, report)) = seen.newest.as_ref().zip(seen.report.as_ref())
+                    && loss.has_ended(newest, &report.diagnosis)
+                {
+                    acceptor.accept();
+                }
+                self.state.publish(seen.judge(&self.schedule, self.period, SystemClock.now()));
                 sleep(self.period / 5).await;
             }
         };
@@ -107,7 +113,7 @@ impl Protector {
             ended = parts => ended,
             never = publishing => never,
             never = Box::pin(self.follow_losses(&reports, &acceptor, &stored)) => match never {},
-            never = Box::pin(self.follow_members(client.clone(), &reports, stop)) => match never {},
+            never = Box::pin(self.follow_scale(&client, &reports, stop)) => match never {},
         }
     }
 
@@ -154,40 +160,23 @@ impl Protector {
         }
     }
 
-    /// Takes a backup when the members have changed, because a restore takes their list from there.
-    async fn follow_members(
+    /// Stops the parts when a `StatefulSet` declares other members than their client has.
+    async fn follow_scale(
         &self,
-        mut client: Client,
+        client: &Client,
         reports: &Reports,
         stop: &CancellationToken,
     ) -> Infallible {
-        let (mut known, mut asked) = (None, Instant::now());
+        let mut asked = Instant::now();
         loop {
             sleep(self.period).await;
-            let Some(report) = reports.borrow().clone() else { continue };
-            if report.diagnosis.cluster != ClusterState::Healthy {
-                if asked.elapsed() > self.period * PERIODS {
-                    asked = Instant::now();
-                    if self.target.is_rescaled(&client).await {
-                        stop.cancel();
-                    }
-                }
-                continue;
-            }
-            let listed = report.diagnosis.membership.iter().flat_map(|list| &list.members);
-            let members: BTreeSet<_> =
-                listed.map(|member| (member.name.clone(), member.peer_urls.clone())).collect();
-            if *known.get_or_insert_with(|| members.clone()) != members {
-                let taking = async {
-                    client = followed(client.clone(), &self.cluster).await?;
-                    self.store.take(&self.cluster, &client).await
-                };
-                match Box::pin(taking).await {
-                    Ok(_) => known = Some(members),
-                    Err(error) => {
-                        warn!(hosted_cluster = self.cluster, %error, "no backup has the new member list yet");
-                        sleep(self.period * PERIODS).await;
-                    }
+            let state = reports.borrow().as_ref().map(|report| report.diagnosis.cluster);
+            if state.is_some_and(|state| state != ClusterState::Healthy)
+                && asked.elapsed() > self.period * PERIODS
+            {
+                asked = Instant::now();
+                if self.target.is_rescaled(client).await {
+                    stop.cancel();
                 }
             }
         }
@@ -199,10 +188,4 @@ async fn ending_all<T>(stop: &CancellationToken, part: impl Future<Output = T>) 
     let ended = part.await;
     stop.cancel();
     ended
-}
-
-pub(super) fn follows_restore(diagnosis: &Diagnosis) -> bool {
-    diagnosis.high_water.zip(diagnosis.position).is_some_and(|(was, is)| {
-        is_restored((was.cluster_id, was.position.revision), (is.cluster_id, is.position.revision))
-    })
 }

@@ -9,6 +9,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 use serde::Serialize;
 
+use super::acceptance::follows_restore;
 use crate::backup::{Backup, BackupError, Recording, Schedule};
 use crate::diagnosis::{ClusterState, Diagnosis, Urgency, Warning};
 use crate::time::{after, before};
@@ -58,7 +59,7 @@ pub enum ProblemReason {
     CertificateEnding,
     /// A certificate expires within three days.
     CertificateCritical,
-    /// A backup or a drill has failed.
+    /// A backup, a drill, or the deletion of expired data has failed.
     BackupFailed,
     /// A backup is overdue.
     BackupMissing,
@@ -81,11 +82,14 @@ pub(super) struct Seen {
 
 impl ProblemReason {
     /// Returns the id, such as `etcd-down`.
-    pub(super) fn id(self) -> String {
+    #[must_use]
+    pub fn id(self) -> String {
         serde_json::json!(self).as_str().unwrap_or_default().to_owned()
     }
 
-    pub(super) const fn severity(self) -> &'static str {
+    /// Returns the label `severity` of `hcp_problems`: `critical`, `warning` or `unknown`.
+    #[must_use]
+    pub const fn severity(self) -> &'static str {
         match self {
             Self::EtcdDown | Self::EtcdNearlyFull | Self::CertificateCritical => "critical",
             Self::EtcdUnknown => "unknown",
@@ -127,6 +131,7 @@ impl Seen {
             self.backup_error
                 .iter()
                 .chain(drill)
+                .chain(&self.recording.refused_deletion)
                 .map(|error| Reason::BackupFailed.with(causes(error))),
         );
         let is_late = self.recording.is_behind(self.since, before(now, period));
@@ -158,7 +163,7 @@ fn of_etcd(diagnosis: &Diagnosis) -> Vec<Problem> {
         _ if !diagnosis.alarms.is_empty() => Some(Reason::EtcdDown),
         ClusterState::Healthy => None,
         // The monitor accepts a deliberate restore with its next probe.
-        ClusterState::HistoryLost if super::guard::follows_restore(diagnosis) => None,
+        ClusterState::HistoryLost if follows_restore(diagnosis) => None,
         ClusterState::Degraded | ClusterState::AtRisk => Some(Reason::EtcdDegraded),
         ClusterState::QuorumLost | ClusterState::HistoryLost | ClusterState::Split => {
             Some(Reason::EtcdDown)

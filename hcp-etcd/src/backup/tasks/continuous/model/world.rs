@@ -127,7 +127,11 @@ impl World {
             size: snapshot.size,
             sha256: snapshot.file_sha256,
             file: new_file(self.now()),
-            source: Some(Box::new(Source { quota: None, hash: Some(self.hash(self.revision())) })),
+            source: Some(Box::new(Source {
+                settings: None,
+                quota: None,
+                hash: Some(self.hash(self.revision())),
+            })),
             ..backup(0, 1, true)
         };
         let mut bytes = Vec::new();

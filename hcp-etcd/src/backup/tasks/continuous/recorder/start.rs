@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::{Instant, sleep};
 use tracing::{info, warn};
 
 use super::{PERIODS, Recorder};
@@ -12,6 +12,7 @@ use crate::backup::formats::clock_watch::SKEW;
 use crate::backup::formats::step::ClockStep;
 use crate::backup::history::coverage::{Coverage, Stretch};
 use crate::backup::history::timeline::TICK;
+use crate::backup::tasks::allowance::Allowance;
 use crate::backup::tasks::continuous::end::Gap;
 use crate::backup::tasks::continuous::etcd::Live;
 use crate::backup::tasks::continuous::resume::Start;
@@ -50,12 +51,36 @@ impl Recorder {
                 start.needs_hash = true;
                 return Ok((live, start));
             }
-            let due = self.memory().next_base.take();
-            match due.filter(|due| *due > Instant::now()) {
-                Some(due) => sleep_until(due).await,
-                None => return Ok((live, self.take_base(&coverage).await?)),
+            if self.may_take_base(&live) {
+                let start = self.take_base(&coverage, &live).await?;
+                return Ok((live, start));
+            }
+            while !self.may_take_base(&self.etcd.find_member(&self.cluster).await?) {
+                sleep(self.period).await;
             }
         }
+    }
+
+    /// A restored cluster has a new id, and does not wait for the backups of the old one.
+    fn may_take_base(&self, live: &Live) -> bool {
+        let memory = self.memory();
+        memory.last_base.is_none_or(|(at, cluster_id)| {
+            let is_allowed = memory.bases.allows(self.period * PERIODS, Instant::now());
+            at.elapsed() >= self.period && (is_allowed || cluster_id != live.cluster_id)
+        })
+    }
+
+    fn count_base(&self, live: &Live) {
+        let now = Instant::now();
+        let mut memory = self.memory();
+        if memory
+            .last_base
+            .replace((now, live.cluster_id))
+            .is_some_and(|(_, id)| id != live.cluster_id)
+        {
+            memory.bases = Allowance::default();
+        }
+        memory.bases.spend(self.period * PERIODS, now);
     }
 
     async fn start_at_end(
@@ -136,11 +161,11 @@ impl Recorder {
         Ok(())
     }
 
-    async fn take_base(&self, earlier: &Coverage) -> Result<Start, BackupError> {
+    async fn take_base(&self, earlier: &Coverage, live: &Live) -> Result<Start, BackupError> {
         self.now();
         let steps = self.memory().clock.steps;
         let taken = self.etcd.back_up(&self.store, &self.cluster).await;
-        self.memory().next_base = Some(Instant::now() + self.period * PERIODS);
+        self.count_base(live);
         info!(
             hosted_cluster = self.label,
             is_taken = taken.is_ok(),

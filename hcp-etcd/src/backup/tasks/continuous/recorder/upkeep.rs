@@ -61,9 +61,12 @@ impl Recorder {
         let now = self.now();
         let tidying =
             self.store.tidy_segments(&self.cluster, coverage, before(now, self.keep), now);
-        if let Err(error) = Box::pin(tidying).await {
+        let failure = Box::pin(tidying).await.err();
+        if let Some(error) = &failure {
             warn!(hosted_cluster = self.label, %error, "old segments could not be deleted");
         }
+        let refusal = failure.filter(|error| !error.is_retryable()).map(Into::into);
+        self.state.send_modify(|state| state.refused_deletion = refusal);
     }
 
     /// Asks the members for their hash, if there are new revisions. Never ends.

@@ -1,0 +1,97 @@
+//! [`ChangeChecks`]: compares etcd with its newest backup, between the scheduled backups.
+
+use std::time::Duration;
+
+use tokio::sync::watch::Receiver;
+use tokio::time::{Instant, sleep};
+use tracing::warn;
+
+use super::change::EtcdState;
+use crate::backup::formats::settings::Settings;
+use crate::backup::tasks::allowance::Allowance;
+use crate::backup::tasks::continuous::{PERIODS, usable_period};
+use crate::backup::{Backup, Recording};
+use crate::clock::{Clock as _, SystemClock};
+use crate::grpc::Client;
+
+/// A count delays the writes of a member, so a larger etcd is not counted in each period.
+const KEYS_PER_PERIOD: u64 = 20_000;
+
+pub(super) struct ChangeChecks {
+    period: Duration,
+    /// A recorder with a problem cannot reach etcd or the store, or is taking a backup itself.
+    pub(super) recording: Option<Receiver<Recording>>,
+    allowance: Allowance,
+    /// The number of checks that do not count the keys before the next one does.
+    until_count: u64,
+    /// The number of checks in a row that could not read all that they needed.
+    incomplete: u32,
+}
+
+impl ChangeChecks {
+    pub(super) fn new(period: Duration) -> Self {
+        Self {
+            period: usable_period(period),
+            recording: None,
+            allowance: Allowance::default(),
+            until_count: 0,
+            incomplete: 0,
+        }
+    }
+
+    /// Waits until etcd has a change that this backup lacks, and another backup is allowed.
+    pub(super) async fn until_change(&mut self, mut client: Client, newest: Backup) -> EtcdState {
+        loop {
+            sleep(self.period).await;
+            if self.recording.as_ref().is_some_and(|state| state.borrow().problem.is_some())
+                || !self.allowance.allows(self.period * PERIODS, Instant::now())
+            {
+                continue;
+            }
+            match Box::pin(self.read(&client, &newest)).await {
+                Some(state) if state.change_since(&newest).is_some() => return state,
+                Some(_) => {}
+                // The members may have moved. The next backup reports an etcd that stays away.
+                None => drop(Box::pin(client.follow()).await),
+            }
+        }
+    }
+
+    /// Counts an attempt at an extra backup.
+    pub(super) fn spend(&mut self) {
+        self.allowance.spend(self.period * PERIODS, Instant::now());
+    }
+
+    /// Returns `None` if no member serves.
+    async fn read(&mut self, client: &Client, newest: &Backup) -> Option<EtcdState> {
+        let at = SystemClock.now();
+        let members = client.prompt_members().await;
+        let serving = members.iter().filter_map(|member| {
+            let revision = member.read.as_ref().ok()?.position?.revision;
+            Some((member, member.status.as_ref().ok()?.cluster_id, revision))
+        });
+        // A minority with other data must not cause one backup after the other.
+        let (member, cluster_id, revision) = serving.max_by_key(|(member, id, _)| {
+            (*id == newest.cluster_id, member.name == newest.member)
+        })?;
+        let auth = client.auth_state(&member.name).await;
+        let mut unread = auth.revision.is_none().then(|| {
+            "users or roles have changed, because its client URL does not serve /metrics".to_owned()
+        });
+        let mut keys = None;
+        if self.until_count > 0 {
+            self.until_count -= 1;
+        } else if revision > newest.revision {
+            match async { client.keys(&member.name, cluster_id).await?.total().await }.await {
+                Ok(total) => keys = Some(total),
+                Err(error) => unread = Some(format!("most keys were deleted: {error}")),
+            }
+            self.until_count = (keys.unwrap_or(0) / KEYS_PER_PERIOD).min(u64::from(PERIODS - 1));
+        }
+        self.incomplete = if unread.is_some() { self.incomplete.saturating_add(1) } else { 0 };
+        if let Some(what) = unread.filter(|_| self.incomplete == PERIODS) {
+            warn!(target: "hcp_etcd::unchecked", cluster = newest.cluster, "{} does not tell whether {what}", member.name);
+        }
+        Some(EtcdState { at, cluster_id, revision, keys, settings: Settings::of(member, auth) })
+    }
+}

@@ -1,0 +1,139 @@
+//! `etcd protect` beside changes that a recording lacks.
+
+use std::fs;
+use std::time::Duration;
+
+use etcd_client::{AlarmAction, AlarmType, DeleteOptions, PutOptions};
+use hcp::etcd::backup::{Backup, BackupStore};
+use hcp::etcd::{Clock as _, SystemClock};
+use hcp_testkit::eventually;
+
+use super::hosts::{Hosts, PATIENCE, Protect, put};
+
+/// No scheduled backup falls into a test.
+async fn protect(hosts: &mut Hosts, flags: &str) -> Protect {
+    let command =
+        hosts.command(&format!("etcd protect main ETCD --no-drills --every 87600h {flags}"));
+    let protect = Protect::start(hosts, command);
+    protect.caught_up().await;
+    protect
+}
+
+async fn backups(hosts: &Hosts) -> Vec<Backup> {
+    BackupStore::directory(hosts.path("store")).unwrap().list("main").await.unwrap()
+}
+
+/// Makes a change, and waits for a backup from after its start.
+async fn backed_up<T>(hosts: &Hosts, what: &str, change: impl Future<Output = T>) -> T {
+    let before = SystemClock.now();
+    let result = change.await;
+    let is_taken = async || (backups(hosts).await.first()?.time > before).then_some(());
+    eventually(what, PATIENCE, is_taken).await.unwrap();
+    result
+}
+
+fn restore_alone(hosts: &mut Hosts, name: &str) {
+    hosts.stop_all();
+    hosts.wipe(0);
+    let flags = format!("--at last-good --yes --initial-cluster {name}={}", hosts.peer_url(0));
+    hosts.run(&format!("etcd restore main --member {name} --data-dir m0 {flags}"), 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn users_and_alarms_reach_a_backup_also_across_a_restart() {
+    const FLAGS: &str = "--period 200ms --user root --password-file password";
+    let mut hosts = Hosts::new();
+    let mut etcd = hosts.start_all(1).await;
+    etcd.user_add("root", "secret", None).await.unwrap();
+    etcd.user_grant_role("root", "root").await.unwrap();
+    fs::write(hosts.path("password"), "secret").unwrap();
+    let first = protect(&mut hosts, FLAGS).await;
+    backed_up(&hosts, "a user", etcd.user_add("gone", "secret", None)).await.unwrap();
+    for action in [AlarmAction::Activate, AlarmAction::Deactivate] {
+        backed_up(&hosts, "an alarm", etcd.alarm(action, AlarmType::Nospace, None)).await.unwrap();
+    }
+    backed_up(&hosts, "logins", etcd.auth_enable()).await.unwrap();
+    hosts.password = Some("secret");
+    put(&mut hosts.client(0).await, 0..1).await;
+    first.caught_up().await;
+    drop(first);
+
+    hosts.client(0).await.user_delete("gone").await.unwrap();
+    let mut command =
+        hosts.command(&format!("etcd protect main ETCD --no-drills --every 87600h {FLAGS}"));
+    let start = async { super::hosts::Process(command.spawn().unwrap()) };
+    drop(backed_up(&hosts, "a deleted user", start).await);
+    restore_alone(&mut hosts, "m0");
+    assert_eq!(hosts.start_all(1).await.user_list().await.unwrap().users(), ["root"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn three_members_are_restored_to_one() {
+    let mut hosts = Hosts::new();
+    put(&mut hosts.start_all(3).await, 0..3).await;
+    let protect = protect(&mut hosts, "--period 500ms").await;
+    restore_alone(&mut hosts, "one");
+    hosts.start(0, 1, "--name=one");
+    put(&mut hosts.client(0).await, 3..5).await;
+    protect.caught_up().await;
+    protect.has_no_problem().await;
+    assert!(hosts.run("backup export main fold.db --at latest", 0).contains("5 keys"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn backups_go_on_after_an_accepted_removal_of_two_members() {
+    let mut hosts = Hosts::new();
+    let mut etcd = hosts.start_all(3).await;
+    let protect = protect(&mut hosts, "--period 200ms").await;
+    let is_alone = async || {
+        let list = etcd.clone().member_list().await.ok()?;
+        let Some(other) = list.members().iter().find(|member| member.name() != "m0") else {
+            return Some(());
+        };
+        // etcd refuses this during the first seconds of a connection.
+        let _ = etcd.clone().member_remove(other.id()).await;
+        None
+    };
+    Box::pin(eventually("the removals", PATIENCE, is_alone)).await.unwrap();
+    hosts.run("backup accept main --yes", 0);
+    protect.has_no_problem().await;
+    backed_up(&hosts, "a role", etcd.role_add("reader")).await.unwrap();
+    hosts.run("backup export main newest.db", 0);
+    assert_eq!(hcp::etcd::snapshot::inspect(&hosts.path("newest.db")).unwrap().members.len(), 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_recording_resumes_soon_after_a_loss_and_its_restore() {
+    let mut hosts = Hosts::new();
+    put(&mut hosts.start_all(1).await, 0..5).await;
+    let protect = protect(&mut hosts, "--period 5s").await;
+    hosts.stop_all();
+    hosts.wipe(0);
+    hosts.start_all(1).await;
+    protect.caught_up().await;
+    restore_alone(&mut hosts, "m0");
+    hosts.start_all(1).await;
+    tokio::time::timeout(Duration::from_secs(6 * 5), protect.caught_up()).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_mass_deletion_causes_a_backup_and_leases_do_not() {
+    let mut hosts = Hosts::new();
+    let mut etcd = hosts.start_all(1).await;
+    put(&mut etcd, 0..20).await;
+    let protect = protect(&mut hosts, "--period 200ms").await;
+    for _ in 0..3 {
+        let lease = etcd.lease_grant(600, None).await.unwrap().id();
+        for number in 0..40 {
+            etcd.put(format!("lock/{number}"), "", Some(PutOptions::new().with_lease(lease)))
+                .await
+                .unwrap();
+        }
+        protect.caught_up().await;
+        etcd.lease_revoke(lease).await.unwrap();
+        protect.caught_up().await;
+    }
+    assert_eq!(backups(&hosts).await.len(), 1);
+    let all = Some(DeleteOptions::new().with_prefix());
+    backed_up(&hosts, "a mass deletion", etcd.delete("key/", all)).await.unwrap();
+}
