@@ -22,4 +22,5 @@ pub(super) mod retention;
 pub(super) mod survey;
 pub(super) mod survivor;
 pub(super) mod timeline;
+mod verdict;
 mod warnings;

@@ -13,6 +13,7 @@ mod identity;
 mod lineage;
 pub(crate) mod performance;
 mod stores;
+mod verdict;
 #[cfg_attr(not(feature = "grpc"), expect(dead_code, reason = "only a client finds warnings"))]
 mod warning;
 
@@ -36,6 +37,7 @@ pub use history::{Heard, HighWater, History, Joining, MemberHistory};
 pub use host_loss::HostNeeded;
 pub use lineage::LostHistory;
 pub use performance::{Elections, Performance, PerformanceWindow};
+pub use verdict::Verdict;
 pub use warning::{Urgency, Warning};
 
 /// The limits that decide the state of a member. [`Default`] suits a cluster with etcd's default timings.

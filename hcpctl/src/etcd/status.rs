@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use anyhow::Result;
-use hcp::etcd::diagnosis::Urgency;
+use hcp::etcd::diagnosis::{Urgency, Verdict};
 use hcp::etcd::kube::HostedEtcd;
 use hcp::etcd::recovery::{Depth, Reason, RecoveryPolicy, plan};
-use hcp::etcd::{Client, ClusterState, Diagnosis};
+use hcp::etcd::{Client, Diagnosis};
 use serde_json::json;
 
 use crate::cluster::{Id, Kube};
@@ -97,9 +97,32 @@ async fn unsupervised(client: &Client, subject: &Subject) -> Result<Answer> {
 fn exit(diagnosis: &Diagnosis) -> Exit {
     let is_critical =
         diagnosis.warnings.iter().any(|warning| warning.urgency() == Urgency::Critical);
-    match diagnosis.cluster {
-        ClusterState::Healthy => Exit::refused_unless(!is_critical),
-        ClusterState::Unknown => Exit::Failed,
+    match diagnosis.verdict() {
+        Verdict::Healthy => Exit::refused_unless(!is_critical),
+        Verdict::Unknown => Exit::Failed,
         _ => Exit::Refused,
+    }
+}
+
+#[cfg(test)]
+#[path = "../../../hcp-etcd/tests/data/verdicts.rs"]
+mod verdicts;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_exit_code_follows_the_table_of_verdicts() {
+        // This command reads no store.
+        for (diagnosis, _, reason) in verdicts::rows().into_iter().filter(|row| row.1.is_null()) {
+            let diagnosis: Diagnosis = serde_json::from_value(diagnosis).unwrap();
+            let expected = match reason {
+                "" => Exit::Done,
+                "etcd-unknown" => Exit::Failed,
+                _ => Exit::Refused,
+            };
+            assert!(exit(&diagnosis) == expected, "{diagnosis}");
+        }
     }
 }

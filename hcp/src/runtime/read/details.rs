@@ -74,7 +74,9 @@ impl Inspection {
     ) -> BTreeMap<String, Diagnosis> {
         let known = seen.judge(SystemClock.now());
         let is_down = |problem: &ProblemStatus| {
+            // If only the backups show a loss of data, the API may serve.
             matches!(problem.reason, Reason::EtcdDown | Reason::Unavailable)
+                && problem.next_action != Some(crate::NextAction::ListBackups)
         };
         // Nobody should wait for time limits during an outage.
         let hosted = if seen.cluster.metadata.deletion_timestamp.is_some() {

@@ -1,9 +1,10 @@
 //! Finds the problems of a cluster's backups.
 
 use hcp_core::jiff::Timestamp;
+use hcp_etcd::Diagnosis;
 use hcp_etcd::backup::{Backup, Listing, Recording, Schedule};
 
-use super::problem::{Problem, Scope};
+use super::problem::{Problem, ProblemKind, Scope};
 use super::words::{UNKNOWN_AGE, age};
 use crate::incidents::Reason;
 
@@ -24,12 +25,22 @@ pub(crate) fn of_backups(
     let shards =
         has_shards.then(|| "the shards of etcd are not saved; save them in another way".to_owned());
     let problem = |reason| move |text| Problem::finding(Scope::Backup, text).because(reason);
-    let loss = newest
-        .and_then(Backup::open_loss)
-        .map(|loss| format!("{loss}; restore, or accept the loss"));
+    let loss = newest.and_then(Backup::open_loss).map(|loss| {
+        data_loss(format!("{loss}; restore, or accept the loss"), Reason::BackupIncomplete)
+    });
     let incomplete =
-        loss.into_iter().chain(keys).chain(shards).map(problem(Reason::BackupIncomplete));
+        loss.into_iter().chain(keys.chain(shards).map(problem(Reason::BackupIncomplete)));
     missing.map(problem(Reason::BackupMissing)).into_iter().chain(incomplete).collect()
+}
+
+/// Returns the cause of a marked backup. An emptied etcd looks healthy to a new monitor.
+pub(super) fn of_loss(newest: &Backup, etcd: Option<&Diagnosis>) -> Option<Problem> {
+    newest.unrepaired_loss(etcd)?;
+    Some(data_loss("etcd lacks data that an earlier backup has".to_owned(), Reason::EtcdDown))
+}
+
+fn data_loss(text: String, reason: Reason) -> Problem {
+    Problem { kind: ProblemKind::DataLoss, ..Problem::finding(Scope::Backup, text).because(reason) }
 }
 
 /// Returns the problem of a recorder that has run `since` this time, and has not proved its recovery point lately.

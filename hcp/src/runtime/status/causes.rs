@@ -92,6 +92,9 @@ fn explains(cause: &Problem, effect: &Problem, is_in_runbook: bool) -> bool {
         (ProblemKind::HeldMachines, _) if matches!(&effect.kind, ProblemKind::StuckPool(ids) if ids.contains(&"held-by-restore")) => {
             true
         }
+        (_, Reason::EtcdDown) if effect.kind == ProblemKind::DataLoss => true,
+        // An emptied etcd serves, so it explains no outage.
+        (ProblemKind::DataLoss, _) => false,
         (ProblemKind::PullSecret, _) => needs_pull_secret(effect),
         (_, Reason::EtcdSlow | Reason::ApiNotReady) => is_of_requests,
         (_, Reason::NodePool) if has_topic(effect, &Topic::HostedNodes) => {

@@ -2,7 +2,8 @@
 
 use std::fmt;
 
-use hcp_etcd::health::{AlarmKind, ExitCause, Observation, ProbeErrorKind};
+use hcp_etcd::diagnosis::Verdict;
+use hcp_etcd::health::{ExitCause, Observation, ProbeErrorKind};
 use hcp_etcd::kube::Repairer;
 use hcp_etcd::{ClusterState, MemberState, Report};
 
@@ -90,16 +91,9 @@ pub(crate) fn unprobed(observation: &Observation) -> Option<String> {
 }
 
 fn etcd_reason(Report { diagnosis, .. }: &Report) -> Reason {
-    let refuses_writes = diagnosis
-        .alarms
-        .iter()
-        .any(|alarm| matches!(alarm.kind, AlarmKind::NoSpace | AlarmKind::Corrupt));
-    match diagnosis.cluster {
-        ClusterState::QuorumLost | ClusterState::HistoryLost | ClusterState::Split => {
-            Reason::EtcdDown
-        }
-        _ if refuses_writes || diagnosis.leaderless_survivor().is_some() => Reason::EtcdDown,
-        ClusterState::Unknown => Reason::EtcdUnknown,
+    match diagnosis.verdict() {
+        Verdict::Down => Reason::EtcdDown,
+        Verdict::Unknown => Reason::EtcdUnknown,
         _ => Reason::EtcdDegraded,
     }
 }

@@ -15,6 +15,7 @@ pub(super) fn of(problem: &Problem) -> String {
         (ProblemKind::LoadBalancer, ..) => {
             "The load balancer of a Service cannot be set up".to_owned()
         }
+        (ProblemKind::DataLoss, ..) if worst == Reason::EtcdDown => "etcd has lost data".to_owned(),
         (ProblemKind::PullSecret, ..) => "A registry refuses the pull secret".to_owned(),
         (ProblemKind::Incident(Topic::SilentNodes), ..) => "No node reports to the API".to_owned(),
         (ProblemKind::Incident(Topic::HostedNodes), ..) => "Nodes fail or are missing".to_owned(),

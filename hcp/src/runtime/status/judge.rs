@@ -118,6 +118,10 @@ impl ClusterObservation {
         }
         row.backups = reports.backup_settings.clone();
         if let Some(backups) = &reports.backups {
+            if let Some(newest) = backups.first().filter(|_| !row.is_in_runbook) {
+                let diagnosis = self.etcd.as_ref().map(|report| &report.diagnosis);
+                row.problems.extend(backups::of_loss(newest, diagnosis));
+            }
             row.set_backup(backups.first(), reports.schedule.as_ref(), now);
             let listing = reports
                 .details

@@ -84,6 +84,8 @@ pub(super) enum ProblemKind {
     StuckPool(Vec<&'static str>),
     /// The diagnosis of a pool whose machines cannot be read.
     UnknownPool,
+    /// The newest backup is from after a loss of data.
+    DataLoss,
     /// A registry refuses the pull secret.
     PullSecret,
     /// A restore has left Machines paused.

@@ -63,7 +63,7 @@ pub(crate) struct Row {
     freshness: Freshness,
     /// `true` if some resources are kept in other etcd clusters, which are neither watched nor saved.
     has_shards: bool,
-    is_in_runbook: bool,
+    pub(super) is_in_runbook: bool,
     is_deleted: bool,
 }
 
@@ -430,6 +430,7 @@ impl Row {
             _ if has_plan && problem.effects.iter().any(is_of_etcd) => self.etcd_action(),
             Some((_, NextAction::TryAddress)) if has_tried_address => NextAction::InspectObject,
             Some((_, action)) => *action,
+            None if problem.kind == ProblemKind::DataLoss => NextAction::ListBackups,
             None if is_of_etcd(problem) => self.etcd_action(),
             None if matches!(problem.scope, Scope::NodePool(_)) => NextAction::InspectPool,
             None if has_more_alone && self.is_alone => NextAction::CollectDump,

@@ -11,7 +11,7 @@ use serde::Serialize;
 
 use super::acceptance::follows_restore;
 use crate::backup::{Backup, BackupError, Recording, Schedule};
-use crate::diagnosis::{ClusterState, Diagnosis, Urgency, Warning};
+use crate::diagnosis::{ClusterState, Diagnosis, Urgency, Verdict, Warning};
 use crate::time::{after, before};
 use crate::{DiscoveryError, Report};
 
@@ -116,14 +116,8 @@ impl Seen {
         now: Timestamp,
     ) -> Protection {
         use ProblemReason as Reason;
-        let mut problems =
-            self.report.as_ref().map_or_else(Vec::new, |report| of_etcd(&report.diagnosis));
-        problems.extend(
-            self.newest
-                .as_ref()
-                .and_then(Backup::open_loss)
-                .map(|loss| Reason::EtcdDown.with(loss)),
-        );
+        let diagnosis = self.report.as_ref().map(|report| &report.diagnosis);
+        let mut problems = of_data(diagnosis, self.newest.as_ref());
         // A drill fails for that loss, too.
         let drill =
             self.drill_error.iter().filter(|error| !matches!(***error, BackupError::DataLost(_)));
@@ -157,18 +151,23 @@ impl Seen {
     }
 }
 
+fn of_data(diagnosis: Option<&Diagnosis>, newest: Option<&Backup>) -> Vec<Problem> {
+    let mut problems = diagnosis.map_or_else(Vec::new, of_etcd);
+    let loss = newest.and_then(|newest| newest.unrepaired_loss(diagnosis));
+    problems.extend(loss.map(|loss| ProblemReason::EtcdDown.with(loss)));
+    problems
+}
+
 fn of_etcd(diagnosis: &Diagnosis) -> Vec<Problem> {
     use ProblemReason as Reason;
-    let state = match diagnosis.cluster {
-        _ if !diagnosis.alarms.is_empty() => Some(Reason::EtcdDown),
-        ClusterState::Healthy => None,
-        // The monitor accepts a deliberate restore with its next probe.
-        ClusterState::HistoryLost if follows_restore(diagnosis) => None,
-        ClusterState::Degraded | ClusterState::AtRisk => Some(Reason::EtcdDegraded),
-        ClusterState::QuorumLost | ClusterState::HistoryLost | ClusterState::Split => {
-            Some(Reason::EtcdDown)
-        }
-        ClusterState::Unknown => Some(Reason::EtcdUnknown),
+    // The monitor accepts a deliberate restore with its next probe.
+    let is_restored = diagnosis.cluster == ClusterState::HistoryLost && follows_restore(diagnosis);
+    let state = match diagnosis.verdict() {
+        Verdict::Healthy => None,
+        Verdict::Down if is_restored => None,
+        Verdict::Down => Some(Reason::EtcdDown),
+        Verdict::Degraded => Some(Reason::EtcdDegraded),
+        Verdict::Unknown => Some(Reason::EtcdUnknown),
     };
     // The evidence has numbers that change with each probe.
     let members =
@@ -196,5 +195,30 @@ fn causes(error: &BackupError) -> String {
 impl fmt::Display for Problem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {}", self.reason.id(), self.text)
+    }
+}
+
+#[cfg(test)]
+#[path = "../../../../tests/data/verdicts.rs"]
+mod verdicts;
+
+#[cfg(test)]
+mod tests {
+    use serde_json::from_value;
+
+    use super::*;
+
+    #[test]
+    fn the_problems_follow_the_table_of_verdicts() {
+        for (diagnosis, newest, expected) in verdicts::rows() {
+            let diagnosis: Diagnosis = from_value(diagnosis).unwrap();
+            let newest: Option<Backup> = from_value(newest).unwrap();
+            let found = of_data(Some(&diagnosis), newest.as_ref());
+            assert_eq!(
+                found.iter().map(|it| it.reason.id()).collect::<String>(),
+                expected,
+                "{diagnosis}"
+            );
+        }
     }
 }

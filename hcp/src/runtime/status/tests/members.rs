@@ -1,5 +1,8 @@
 //! Members of etcd that do not answer, made from a recorded observation.
 
+#[path = "../../../../../hcp-etcd/tests/data/verdicts.rs"]
+mod verdicts;
+
 use hcp_etcd::diagnosis::{DiagnosisPolicy, History, diagnose};
 use hcp_etcd::recovery::{RecoveryPolicy, plan};
 use hcp_etcd::{Observation, Report};
@@ -71,5 +74,28 @@ fn behind_dead_tunnels_the_survivor_or_the_pods_tell_if_the_quorum_is_lost() {
             with_pods(with_members(["tunnel", "tunnel", survivor]), &pods.collect::<Vec<_>>());
         let found = seen.judge(now());
         assert_eq!(found.problems[0].reason, expected, "{found}");
+    }
+}
+
+#[test]
+fn the_status_follows_the_table_of_verdicts() {
+    for (diagnosis, newest, expected) in verdicts::rows() {
+        let mut seen = with_members(["well"; 3]);
+        let report = Arc::get_mut(seen.etcd.as_mut().unwrap()).unwrap();
+        report.diagnosis = serde_json::from_value(diagnosis).unwrap();
+        report.diagnosis.members[0].space = None;
+        let has_loss = !newest.is_null();
+        seen.reports.backups = has_loss.then(|| vec![serde_json::from_value(newest).unwrap()]);
+        let found = seen.judge(now());
+        let reasons = found.problems.iter().map(|problem| problem.reason.name());
+        assert_eq!(
+            reasons.filter(|id| id.starts_with("etcd-")).collect::<String>(),
+            expected,
+            "{found}"
+        );
+        if has_loss {
+            let [only] = &found.problems[..] else { panic!("{found}") };
+            assert!(only.ids.contains(&"backup-incomplete".to_owned()), "{found}");
+        }
     }
 }
