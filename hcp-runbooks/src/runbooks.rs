@@ -89,6 +89,7 @@ mod standby;
 mod status;
 mod steps;
 mod timing;
+mod unused_recording;
 mod view;
 mod wanted;
 mod whole_backup;

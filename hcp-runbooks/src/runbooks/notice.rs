@@ -125,7 +125,7 @@ impl fmt::Display for Notice {
             ),
             Self::NewerRecording(time) => write!(
                 f,
-                "NEWER DATA are recorded, until {time:.0}. To keep them, recover at the moment `latest`."
+                "NEWER DATA are recorded, until {time:.0}. To keep them, choose the moment `latest` instead of a backup, or `last-good` if etcd has lost data."
             ),
             Self::UnusableRecording(why) => {
                 write!(f, "A recording may have newer data, but cannot be used: {why}.")

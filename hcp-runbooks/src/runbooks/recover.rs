@@ -15,7 +15,6 @@ use std::fmt;
 
 use futures_util::{FutureExt as _, TryFutureExt as _};
 use hcp_core::jiff::Timestamp;
-use hcp_etcd::backup::{Backup, BackupStore};
 use serde::{Serialize, Serializer};
 use serde_json::json;
 
@@ -34,6 +33,7 @@ use super::notice::Notice;
 use super::reason::Refusal;
 use super::result::RunResult;
 use super::steps::{Direction, RunState as _};
+use super::unused_recording::UnusedRecording;
 use super::view::addresses::Addresses;
 use super::wanted::Wanted;
 
@@ -87,7 +87,9 @@ impl RecoverCluster {
         planned.notices.extend(of_archive);
         if begun.is_none() && state.backup.folded.is_none() {
             let store = &planned.shell.connections.store;
-            planned.notices.extend(unused_recording(store, &state.backup).boxed().await);
+            planned
+                .notices
+                .extend(UnusedRecording::after(store, &state.backup).boxed().await.notices);
         }
         planned.addresses = planned.attempt(state, plan::addresses).await?;
         Ok(planned)
@@ -101,20 +103,6 @@ impl RecoverCluster {
         self.shell.attempt(state, move |state, views, now| {
             decide(Look::new(state, self.silent_nodes, views, now))
         })
-    }
-}
-
-/// Names the recorded changes that a recovery from this backup would lose.
-async fn unused_recording(store: &BackupStore, backup: &Backup) -> Vec<Notice> {
-    let cluster = &backup.cluster;
-    let reading = async { store.recorded(cluster, &store.listing(cluster).await?.backups).await };
-    match reading.await {
-        Ok(recorded) => {
-            let newer = recorded.newer_than(backup).map(|span| Notice::NewerRecording(span.until));
-            let unusable = recorded.unusable.iter().map(ToString::to_string);
-            newer.into_iter().chain(unusable.map(Notice::UnusableRecording)).collect()
-        }
-        Err(error) => vec![Notice::UnusableRecording(crate::causes::causes(&error))],
     }
 }
 

@@ -31,11 +31,13 @@ use super::error::{Fault, Stopped};
 use super::forecast::{warnings, write_warnings};
 use super::journal::new_run;
 use super::location::Side;
+use super::notice::Notice;
 use super::outage::{Downtime, Estimate};
 use super::reason::{Refusal, Remedy, rust_names};
 use super::result::RunResult;
 use super::rules::space::needed_space;
 use super::steps::{Direction, RunState as _};
+use super::unused_recording::UnusedRecording;
 use super::wanted::Wanted;
 use crate::NextAction;
 
@@ -47,6 +49,7 @@ pub struct RestoreInPlace {
     etcd_generation: Option<i64>,
     hindrances: Vec<Hindrance>,
     details: Details,
+    notices: Vec<Notice>,
 }
 
 impl RestoreInPlace {
@@ -98,9 +101,19 @@ impl RestoreInPlace {
             (Err(obstacle), _) => return Err(obstacle),
         };
         connections.location.target.uid = Some(state.uid.clone());
+        let has_choice = match wish {
+            Unfinished::Continue => !state.has_begun(),
+            Unfinished::Replace => true,
+            Unfinished::Undo => false,
+        };
+        let notices = if has_choice && state.backup.folded.is_none() {
+            UnusedRecording::after(&connections.store, &state.backup).boxed().await.notices
+        } else {
+            Vec::new()
+        };
         let warnings = warnings(&risks, &location);
         let shell = Shell { obstacle, warnings, ..Shell::new(connections, state, is_continued) };
-        Ok(Self { shell, etcd_generation, hindrances, details })
+        Ok(Self { shell, etcd_generation, hindrances, details, notices })
     }
 
     fn attempt<T: Send + 'static>(&self, state: RestoreState, decide: Decide<T>) -> Work<'_, T> {
@@ -229,6 +242,7 @@ impl Serialize for RestoreInPlace {
             "backup": *state.backup,
             "needed_space": needed_space(&state.backup),
             "estimated_outage_seconds": self.estimate(),
+            "notices": self.notices,
             "hindrances": self.hindrances,
             "survivors": self.details.survivors,
             "unsaved": self.details.unsaved,
@@ -265,6 +279,7 @@ impl fmt::Display for RestoreInPlace {
                 "To lose less, make a backup of the newest member{names}, and restore that."
             )?;
         }
+        self.notices.iter().try_for_each(|notice| writeln!(f, "{notice}"))?;
         if backup.imported.is_some() {
             writeln!(f, "All writes after revision {} are lost.", backup.revision)?;
         } else {

@@ -14,6 +14,7 @@ use super::engine;
 use super::error::{Fault, Stopped};
 use super::location::{Location, Side};
 use super::rules::survivors;
+use super::unused_recording::UnusedRecording;
 use super::view::survivors::{MemberData, Survivors};
 
 /// Saves the data of one member, running or not, when etcd has lost its quorum. No member is changed.
@@ -35,6 +36,7 @@ use super::view::survivors::{MemberData, Survivors};
 pub struct Salvage {
     connections: Connections,
     survivors: Survivors,
+    recording: UnusedRecording,
 }
 
 impl Salvage {
@@ -54,7 +56,11 @@ impl Salvage {
         let connections = Connections::new(&[client], location.clone(), store);
         let survivors =
             survey(&connections).boxed().await.map_err(|fault| fault.describe(&location))?;
-        Ok(Self { connections, survivors })
+        let recording = match &survivors.backup {
+            Some(backup) => UnusedRecording::after(store, backup).boxed().await,
+            None => UnusedRecording::default(),
+        };
+        Ok(Self { connections, survivors, recording })
     }
 
     /// Returns the data that the plan has found.
@@ -102,7 +108,17 @@ async fn survey(connections: &Connections) -> Result<Survivors, Fault> {
 impl fmt::Display for Salvage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "the data of {}\n{}", self.connections.location.target, self.survivors)?;
-        match (self.survivors.newest_member(), &self.survivors.backup) {
+        self.recording.notices.iter().try_for_each(|notice| writeln!(f, "{notice}"))?;
+        let newest = self.survivors.newest_member();
+        if let Some(recorded) = self.recording.revision
+            && newest.and_then(|member| member.data.revision()) <= Some(recorded)
+        {
+            return write!(
+                f,
+                "The recording has revision {recorded}. No member that could be read is newer."
+            );
+        }
+        match (newest, &self.survivors.backup) {
             (Some(member), _) => {
                 write!(f, "To lose the least, save {}, and restore that backup.", member.name)
             }

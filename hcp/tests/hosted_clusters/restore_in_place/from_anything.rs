@@ -1,7 +1,7 @@
 //! Restores without S3: from the last member, and from a file.
 
 use futures_util::FutureExt as _;
-use hcp::etcd::backup::{Backup, BackupStore, ImportOptions};
+use hcp::etcd::backup::{Backup, BackupStore, ImportOptions, Recorder};
 use hcp::runbooks::{Delivery, MemberData, Plan, Request, RestoreChoices, RunOptions, Salvage};
 use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim};
 use kube::Api;
@@ -170,4 +170,32 @@ async fn a_packed_copy_of_a_database_is_restored_though_its_transfer_breaks() {
     };
     world.with_operators(test.boxed_local()).await;
     assert_eq!(keys(&world.etcd).await, ["large"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_restore_and_a_salvage_warn_of_a_newer_recording() {
+    const WARNING: &str = "NEWER DATA are recorded";
+    let Some(world) = World::new().boxed_local().await else { return };
+    let backup = world.back_up().await;
+    let test = async {
+        let plan = async || world.plan(&world.env.client()).await.unwrap().to_string();
+        let found = super::Found::of_namespace(&world.env.client(), NAMESPACE).await.unwrap();
+        let recorder = Recorder::new(world.store.clone(), PROD, found.client().unwrap());
+        let mut state = recorder.subscribe();
+        let stop = tokio_util::sync::CancellationToken::new();
+        let running = tokio::task::JoinSet::from_iter([recorder.run(stop.clone())]);
+        state.wait_for(|now| now.proved.is_some()).await.unwrap();
+        assert!(!plan().await.contains(WARNING));
+        world.put("recorded").await;
+        state.wait_for(|now| now.revision > backup.revision).await.unwrap();
+        stop.cancel();
+        running.join_all().await;
+
+        assert!(plan().await.contains(WARNING));
+        let salvage = world.salvage().await.to_string();
+        assert!(salvage.contains(WARNING) && !salvage.contains("To lose the least"));
+        world.put("not recorded").await;
+        assert!(world.salvage().await.to_string().contains("To lose the least"));
+    };
+    world.with_operators(test.boxed_local()).await;
 }
