@@ -8,6 +8,8 @@ rules:
   - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [hcp-etcd], verbs: [update]}
   # Kubernetes cannot limit this verb to a name.
   - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [create]}
+  # To check that a new member would get a volume.
+  - {apiGroups: [storage.k8s.io], resources: [storageclasses], verbs: [get]}
   # To keep the old volume of a member.
   - {apiGroups: [""], resources: [persistentvolumes], verbs: [list, patch]}
   - {apiGroups: [""], resources: [namespaces], verbs: [list]}

@@ -138,3 +138,13 @@ async fn the_limits_leave_only_our_leases_and_our_fields_of_volumes() {
     }
     assert_eq!(["hcp-etcd", "hcp-nodepool-prod", "worker-1"].map(lease), [true, true, false]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_role_for_repairs_can_check_the_place_of_a_new_member() {
+    let start = async { KubeEnv::builder().start_or_skip().await.unwrap() };
+    let Some(env) = Box::pin(start).await else { return };
+    deployed(&env, &["repairs"]).await;
+    for request in ["get storageclasses", "list persistentvolumes", "list nodes"] {
+        kubectl(&env, &format!("auth can-i {request} --as {ACCOUNT}"));
+    }
+}
