@@ -1,18 +1,18 @@
 //! The flags that reach any etcd without Kubernetes, as `etcdctl` has them.
 
+mod variables;
+
 use std::path::PathBuf;
 
 use anyhow::{Context as _, Error, Result};
 use hcp::etcd::{Client, ClientError, ClientOptions, DiscoveryError, Secret, Tls};
 
+pub(crate) use self::variables::has_variables;
+use self::variables::of_etcdctl;
 use crate::exit::Exit;
 use crate::output::note;
-use crate::store::variable;
 
 const HEADING: &str = "Any etcd";
-
-/// The variables of `etcdctl` that name an etcd, without their prefix.
-const VARIABLES: [&str; 5] = ["ENDPOINTS", "CACERT", "CERT", "KEY", "USER"];
 
 #[derive(clap::Args)]
 pub(crate) struct Endpoints {
@@ -58,30 +58,25 @@ impl Endpoints {
     }
 
     /// Returns the endpoints and the options of a client. Returns `None` if nothing names endpoints.
-    pub(crate) fn settings(
+    pub(crate) async fn settings(
         &self,
         credentials: &Credentials,
     ) -> Result<Option<(Vec<String>, ClientOptions)>> {
-        let (endpoints, tls, user) = if self.uses_variables {
+        let endpoints = if self.uses_variables {
             let endpoints = of_etcdctl("ENDPOINTS").unwrap_or_else(|| "127.0.0.1:2379".to_owned());
-            let tls = credentials.tls()?.map_or_else(tls_of_variables, |tls| Ok(Some(tls)))?;
-            let user = credentials.user()?.map_or_else(user_of_variables, |user| Ok(Some(user)))?;
-            (endpoints.split(',').map(str::to_owned).collect(), tls, user)
+            endpoints.split(',').map(str::to_owned).collect()
         } else if self.endpoints.is_empty() {
             return Ok(None);
         } else {
-            (self.endpoints.clone(), credentials.tls()?, credentials.user()?)
+            self.endpoints.clone()
         };
-        let mut options = tls.into_iter().fold(ClientOptions::default(), ClientOptions::with_tls);
-        if let Some((name, password)) = user {
-            options = options.with_user(name, password);
-        }
+        let options = Box::pin(credentials.options(&endpoints, self.uses_variables)).await?;
         Ok(Some((endpoints, options)))
     }
 
     /// Finds the members. Returns `None` if nothing names endpoints.
     pub(crate) async fn connect(&self, credentials: &Credentials) -> Result<Option<Client>> {
-        let Some((endpoints, options)) = self.settings(credentials)? else { return Ok(None) };
+        let Some((endpoints, options)) = self.settings(credentials).await? else { return Ok(None) };
         let client = Client::discover(endpoints, options).await.map_err(in_flags)?;
         for endpoint in client.failed_endpoints() {
             note(format!("warning: {endpoint}"));
@@ -95,36 +90,6 @@ impl Endpoints {
             return credentials.words().trim_start().to_owned();
         }
         format!("--endpoints {}{}", self.endpoints.join(","), credentials.words())
-    }
-}
-
-/// Returns `true` if the environment names an etcd, as it does for `etcdctl`.
-pub(crate) fn has_variables() -> bool {
-    VARIABLES.into_iter().any(|name| of_etcdctl(name).is_some())
-}
-
-fn of_etcdctl(name: &str) -> Option<String> {
-    variable(&format!("ETCDCTL_{name}"))
-}
-
-fn tls_of_variables() -> Result<Option<Tls>> {
-    match ["CACERT", "CERT", "KEY"].map(of_etcdctl) {
-        [None, None, None] => Ok(None),
-        [Some(ca), None, None] => Ok(Some(Tls::from_ca_file(ca)?)),
-        [Some(ca), Some(cert), Some(key)] => Ok(Some(Tls::from_files(ca, cert, key)?)),
-        _ => Err(Exit::Usage
-            .because("ETCDCTL_CERT, ETCDCTL_KEY and ETCDCTL_CACERT must be set together")),
-    }
-}
-
-fn user_of_variables() -> Result<Option<(String, Secret)>> {
-    let Some(user) = of_etcdctl("USER") else { return Ok(None) };
-    match (of_etcdctl("PASSWORD"), user.split_once(':')) {
-        (Some(password), _) => Ok(Some((user, password.into()))),
-        (None, Some((name, password))) => Ok(Some((name.to_owned(), password.into()))),
-        (None, None) => {
-            Err(Exit::Usage.because("ETCDCTL_USER needs a password; set ETCDCTL_PASSWORD"))
-        }
     }
 }
 

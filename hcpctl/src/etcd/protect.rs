@@ -111,7 +111,7 @@ impl Protect {
             Exit::Usage.because("name the etcd with --endpoints, --statefulset or ETCDCTL_ENDPOINTS; `hcpctl serve` protects hosted clusters")
         };
         let (endpoints, options) =
-            self.endpoints.settings(&self.place.credentials)?.ok_or_else(missing)?;
+            self.endpoints.settings(&self.place.credentials).await?.ok_or_else(missing)?;
         Ok(Protector::new(open().await?, &self.name, endpoints, options))
     }
 }

@@ -109,3 +109,31 @@ async fn a_backup_goes_on_without_a_member_that_cannot_be_compared_and_names_it(
         "{notes}"
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn variables_stand_in_for_missing_flags_and_spoil_no_complete_call() {
+    let cluster = EtcdCluster::builder().members(1).arg("--bcrypt-cost=4").start().await.unwrap();
+    let mut admin = cluster.client(0).await.unwrap();
+    admin.user_add("root", PASSWORD, None).await.unwrap();
+    admin.user_grant_role("root", "root").await.unwrap();
+    admin.auth_enable().await.unwrap();
+    let tls = cluster.client_tls().unwrap();
+    let url = &cluster.declared(0).client_url;
+    let right = format!("root:{PASSWORD}");
+    for (flags, user) in [
+        (format!("--endpoints {url}"), &*right),
+        (format!("--endpoints 127.0.0.1:{}", url.port()), &right),
+        (format!("--endpoints {url} --cacert {}", tls.ca.display()), &right),
+        (flags(&cluster, "stranger"), &right),
+        (flags(&cluster, "root"), "of-another-etcd:secret"),
+        (flags(&cluster, "root"), "without-password"),
+    ] {
+        let mut take = hcpctl(&format!("backup take main --store store {flags}"));
+        take.envs([
+            ("ETCDCTL_CACERT", &tls.ca),
+            ("ETCDCTL_CERT", &tls.cert),
+            ("ETCDCTL_KEY", &tls.key),
+        ]);
+        ends(take.env("ETCDCTL_USER", user).current_dir(cluster.dir()), 0);
+    }
+}
