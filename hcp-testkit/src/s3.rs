@@ -58,6 +58,18 @@ impl S3Server {
     /// # Errors
     /// [`TestkitError`] if files cannot be written, or no port is free.
     pub async fn start() -> Result<Self, TestkitError> {
+        Self::listen("https").await
+    }
+
+    /// Starts a server without TLS.
+    ///
+    /// # Errors
+    /// The same as for [`start`](Self::start).
+    pub async fn start_plain() -> Result<Self, TestkitError> {
+        Self::listen("http").await
+    }
+
+    async fn listen(scheme: &str) -> Result<Self, TestkitError> {
         let temporary = Path::new("temporary");
         let dir = tempfile::Builder::new().prefix("hcp-s3-").tempdir();
         let dir = dir.map_err(TestkitError::io("make a directory", temporary))?;
@@ -78,13 +90,13 @@ impl S3Server {
         let mut task = JoinSet::new();
         task.spawn(accept(
             listener,
-            acceptor(&pki.server_cert("s3", "s3")?)?,
+            (scheme == "https").then_some(acceptor(&pki.server_cert("s3", "s3")?)?),
             service.build(),
             Arc::clone(&faults),
         ));
 
         let mut config = S3Config::new(BUCKET, "us-east-1");
-        config.endpoint = Some(format!("https://localhost:{port}"));
+        config.endpoint = Some(format!("{scheme}://localhost:{port}"));
         config.path_style = true;
         config.access_key = Some((Self::KEY_ID.to_owned(), Self::SECRET.into()));
         config.tls = Some(trusting(pki.ca())?);
@@ -162,7 +174,7 @@ pub(crate) fn acceptor(files: &crate::Certificate) -> Result<TlsAcceptor, Testki
 
 async fn accept(
     listener: TcpListener,
-    acceptor: TlsAcceptor,
+    acceptor: Option<TlsAcceptor>,
     service: S3Service,
     faults: Arc<Faults>,
 ) {
@@ -171,10 +183,14 @@ async fn accept(
         let (acceptor, service) = (acceptor.clone(), service.clone());
         let faults = Arc::clone(&faults);
         connections.spawn(async move {
-            let Ok(stream) = acceptor.accept(stream).await else { return };
             let answering = service_fn(|request| answer(request, &service, &faults));
             // Some tests break the connection on purpose.
-            let _ = http1::Builder::new().serve_connection(TokioIo::new(stream), answering).await;
+            let _ = if let Some(acceptor) = acceptor {
+                let Ok(stream) = acceptor.accept(stream).await else { return };
+                http1::Builder::new().serve_connection(TokioIo::new(stream), answering).await
+            } else {
+                http1::Builder::new().serve_connection(TokioIo::new(stream), answering).await
+            };
         });
     }
 }

@@ -122,6 +122,11 @@ impl Export {
             note(
                 "note: whoever has this URL can read the backup; the new cluster needs the encryption key of the old cluster",
             );
+            if url.reveal().starts_with("http://") {
+                note(
+                    "warning: HyperShift rejects a restoreSnapshotURL that begins with http://; give the store an https --endpoint",
+                );
+            }
             if to_stream {
                 print(url.reveal())?;
             } else {

@@ -89,3 +89,22 @@ async fn each_part_of_a_backup_goes_over_a_slow_link_once() {
     let backup = BackupStore::s3(&config).unwrap().take("a/b", &client.unwrap()).await.unwrap();
     assert!(link.uploaded() < backup.size + 1_000_000, "{} for {backup}", link.uploaded());
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_presigned_url_without_tls_gets_a_warning() {
+    for (server, warns) in [(S3Server::start().await, false), (S3Server::start_plain().await, true)]
+    {
+        let server = server.unwrap();
+        let run = |line: &str| {
+            let endpoint = server.config().endpoint.as_ref().unwrap();
+            let mut command =
+                hcpctl(&format!("backup {line} --store s3://backups --endpoint {endpoint}"));
+            command
+                .env("AWS_ACCESS_KEY_ID", S3Server::KEY_ID)
+                .env("AWS_SECRET_ACCESS_KEY", S3Server::SECRET);
+            ends(command.env("AWS_CA_BUNDLE", server.ca()), 0).1
+        };
+        run(&format!("import a/b {SNAPSHOT}"));
+        assert_eq!(run("export a/b - --presign 1h").contains("HyperShift rejects"), warns);
+    }
+}
