@@ -99,6 +99,7 @@ fn choose(status: &ClusterStatus, wanted: &str) -> Result<(Vec<String>, String)>
         Reason::BackupMissing,
         Reason::BackupIncomplete,
         Reason::RecordingBehind,
+        Reason::MassDeletion,
         Reason::EtcdSlow,
         Reason::TaskFailed,
     ];

@@ -176,6 +176,14 @@ spec:
           annotations:
             summary: "The newest backup of {{ $labels.cluster }} lacks an encryption key or a part of the data."
             runbook_url: docs/ALERTS.md#hcpbackupincomplete
+        - alert: HcpMassDeletion
+          expr: |
+            max by (cluster, hosted_cluster) (hcp_problems{reason="mass-deletion", cluster!=""})
+          for: 2m
+          labels: {severity: warning}
+          annotations:
+            summary: "Most keys in the etcd of {{ $labels.cluster }} were deleted."
+            runbook_url: docs/ALERTS.md#hcpmassdeletion
         - alert: HcpClusterPaused
           expr: |
             max by (cluster, hosted_cluster) (hcp_problems{reason="paused", cluster!=""})

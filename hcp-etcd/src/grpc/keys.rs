@@ -74,11 +74,22 @@ impl Keys {
         }
     }
 
-    /// Returns the number of all keys. The member reads only its index for that.
-    pub(crate) async fn total(&self) -> Result<u64, ApiError> {
+    /// Returns the number of all keys, and its revision. The member reads only its index for that.
+    pub(crate) async fn total(&self) -> Result<(u64, u64), ApiError> {
         let options = GetOptions::new().with_all_keys().with_count_only();
         let counting = async { self.kv().await?.get("", Some(options)).await };
-        Ok(self.call("Range", counting).await?.count().unsigned_abs())
+        let answer = self.call("Range", counting).await?;
+        let revision = answer.header().map_or(0, |header| header.revision().unsigned_abs());
+        Ok((answer.count().unsigned_abs(), revision))
+    }
+
+    /// Estimates the number of keys without a lease at a revision, from the first page of keys.
+    pub(crate) async fn without_lease(&self, revision: u64) -> Result<u64, ApiError> {
+        let options = at(revision).with_all_keys().with_keys_only().with_limit(PAGE);
+        let page =
+            self.call("Range", async { self.kv().await?.get("", Some(options)).await }).await?;
+        let durable = page.kvs().iter().filter(|kv| kv.lease() == 0).count() as u64;
+        Ok(page.count().unsigned_abs().saturating_mul(durable) / page.kvs().len().max(1) as u64)
     }
 
     /// Reads up to [`BATCH`] keys as they were at a revision.

@@ -103,6 +103,8 @@ pub enum Reason {
     TunnelDown,
     /// The controller manager or the scheduler has no leader, so no new pod starts.
     ControllerStalled,
+    /// Most keys of etcd were deleted before the newest backup.
+    MassDeletion,
 }
 
 /// A row of the table: the name, the severity, the usual next action, and the alert.
@@ -154,6 +156,7 @@ impl Reason {
         Self::ApiService,
         Self::RequestsFailing,
         Self::Condition,
+        Self::MassDeletion,
         Self::BackupFailed,
         Self::BackupMissing,
         Self::BackupIncomplete,
@@ -203,6 +206,7 @@ impl Reason {
             Self::BackupFailed        => ("backup-failed",        Warning,  Do::TakeBackup,    Some("HcpBackupFailing")),
             Self::BackupMissing       => ("backup-missing",       Warning,  Do::TakeBackup,    Some("HcpBackupFailing")),
             Self::BackupIncomplete    => ("backup-incomplete",    Warning,  Do::ListBackups,   Some("HcpBackupIncomplete")),
+            Self::MassDeletion        => ("mass-deletion",        Warning,  Do::ListBackups,   Some("HcpMassDeletion")),
             Self::RecordingBehind     => ("recording-behind",     Warning,  Do::ListBackups,   Some("HcpRecordingBehind")),
             Self::EtcdPlacement       => ("etcd-placement",       Warning,  Do::InspectObject, Some("HcpEtcdPlacement")),
             Self::SlowDeletion        => ("slow-deletion",        Warning,  Do::InspectCluster,Some("HcpClusterNeedsAttention")),

@@ -120,7 +120,7 @@ async fn the_recording_resumes_soon_after_a_loss_and_its_restore() {
 async fn a_mass_deletion_causes_a_backup_and_leases_do_not() {
     let mut hosts = Hosts::new();
     let mut etcd = hosts.start_all(1).await;
-    put(&mut etcd, 0..20).await;
+    put(&mut etcd, 0..3).await;
     let protect = protect(&mut hosts, "--period 200ms").await;
     for _ in 0..3 {
         let lease = etcd.lease_grant(600, None).await.unwrap().id();
@@ -134,6 +134,40 @@ async fn a_mass_deletion_causes_a_backup_and_leases_do_not() {
         protect.caught_up().await;
     }
     assert_eq!(backups(&hosts).await.len(), 1);
-    let all = Some(DeleteOptions::new().with_prefix());
-    backed_up(&hosts, "a mass deletion", etcd.delete("key/", all)).await.unwrap();
+    // The first time, no backup has the keys.
+    for _ in 0..2 {
+        put(&mut etcd, 0..60).await;
+        for _ in 0..10 {
+            protect.caught_up().await;
+        }
+        protect.has_no_problem().await;
+        etcd.delete("key/", Some(DeleteOptions::new().with_prefix())).await.unwrap();
+        protect.wait_for("/readyz", |answer| answer.contains("ready\nmass-deletion")).await;
+    }
+    hosts.run("backup accept main --yes", 0);
+    protect.has_no_problem().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_late_volume_ends_the_loss_without_a_person() {
+    let mut hosts = Hosts::new();
+    put(&mut hosts.start_all(1).await, 0..20).await;
+    let protect = protect(&mut hosts, "--period 200ms").await;
+    for (flags, keys) in [("", 20..25), ("--initial-cluster-token=another", 25..30)] {
+        put(&mut hosts.client(0).await, keys).await;
+        protect.caught_up().await;
+        hosts.stop_all();
+        fs::rename(hosts.path("m0"), hosts.path("late")).unwrap();
+        hosts.wipe(0);
+        hosts.start(0, 1, flags);
+        // Both the monitor and the store know of the loss.
+        let series = r#"reason="etcd-down",severity="critical"} 2"#;
+        protect.wait_for("/metrics", |text| text.contains(series)).await;
+        hosts.stop_all();
+        hosts.wipe(0);
+        fs::rename(hosts.path("late"), hosts.path("m0")).unwrap();
+        hosts.start_all(1).await;
+        protect.has_no_problem().await;
+        assert_eq!(backups(&hosts).await[0].open_loss(), None);
+    }
 }

@@ -60,11 +60,11 @@ impl KeyCount {
     }
 }
 
-pub(super) const fn is_mass_deletion(before: u64, after: u64) -> bool {
+pub(in crate::backup) const fn is_mass_deletion(before: u64, after: u64) -> bool {
     before.saturating_sub(after) >= FEWEST && after <= before / 5
 }
 
-pub(super) const fn has_recovered(before: u64, now: u64) -> bool {
+pub(in crate::backup) const fn has_recovered(before: u64, now: u64) -> bool {
     now >= before / 2
 }
 

@@ -30,7 +30,16 @@ pub(crate) fn of_backups(
     });
     let incomplete =
         loss.into_iter().chain(keys.chain(shards).map(problem(Reason::BackupIncomplete)));
-    missing.map(problem(Reason::BackupMissing)).into_iter().chain(incomplete).collect()
+    let deletion = newest
+        .and_then(Backup::open_deletion)
+        .map(ToString::to_string)
+        .map(problem(Reason::MassDeletion));
+    missing
+        .map(problem(Reason::BackupMissing))
+        .into_iter()
+        .chain(incomplete)
+        .chain(deletion)
+        .collect()
 }
 
 /// Returns the cause of a marked backup. An emptied etcd looks healthy to a new monitor.

@@ -72,6 +72,7 @@ const fn of_reason(reason: Reason) -> &'static str {
         Reason::Rollout => "The rollout does not finish",
         Reason::NodePool => "A node pool lacks nodes",
         Reason::Condition => "HyperShift reports a fault",
+        Reason::MassDeletion => "Most keys of etcd were deleted",
         Reason::BackupFailed => "Backups fail",
         Reason::BackupMissing => "A backup is missing or overdue",
         Reason::BackupIncomplete => {

@@ -67,6 +67,8 @@ pub enum ProblemReason {
     BackupIncomplete,
     /// The changes do not reach the store.
     RecordingBehind,
+    /// Most keys of etcd were deleted before the newest backup.
+    MassDeletion,
 }
 
 /// The latest results of all parts.
@@ -155,6 +157,8 @@ fn of_data(diagnosis: Option<&Diagnosis>, newest: Option<&Backup>) -> Vec<Proble
     let mut problems = diagnosis.map_or_else(Vec::new, of_etcd);
     let loss = newest.and_then(|newest| newest.unrepaired_loss(diagnosis));
     problems.extend(loss.map(|loss| ProblemReason::EtcdDown.with(loss)));
+    let deletion = newest.and_then(Backup::open_deletion);
+    problems.extend(deletion.map(|deletion| ProblemReason::MassDeletion.with(deletion)));
     problems
 }
 

@@ -4,6 +4,7 @@ use jiff::Timestamp;
 
 use crate::backup::Backup;
 use crate::backup::formats::settings::Settings;
+use crate::backup::history::census::{has_recovered, is_mass_deletion};
 use crate::topology::ClusterId;
 
 /// The present state of etcd, as far as a manifest has it too.
@@ -15,6 +16,8 @@ pub(super) struct EtcdState {
     pub(super) revision: u64,
     /// `None` if the keys were not counted.
     pub(super) keys: Option<u64>,
+    /// The number of keys without a lease before a recent sharp fall, or 0. No backup may have them.
+    pub(super) keys_before_fall: u64,
     pub(super) settings: Settings,
 }
 
@@ -23,7 +26,8 @@ pub(super) struct EtcdState {
 pub(super) enum Change {
     /// Data may have been lost or restored, or may have come back.
     History,
-    MassDeletion,
+    /// Most keys are gone, or are back after a mass deletion.
+    Keys,
     Users,
     Members,
     Alarms,
@@ -36,11 +40,10 @@ impl EtcdState {
         let may_be_back = newest
             .open_loss()
             .is_some_and(|loss| newest.revision < loss.revision && loss.revision <= self.revision);
-        let deleted = self.keys.map_or(0, |keys| newest.keys.saturating_sub(keys));
         if self.cluster_id != newest.cluster_id || self.revision < newest.revision || may_be_back {
             Some(Change::History)
-        } else if deleted >= newest.keys.div_ceil(2).max(10) {
-            Some(Change::MassDeletion)
+        } else if self.has_other_keys(newest) {
+            Some(Change::Keys)
         } else if is_new(now.auth.revision, stored.auth.revision)
             || is_new(now.auth.needs_login, stored.auth.needs_login)
         {
@@ -50,6 +53,17 @@ impl EtcdState {
         } else {
             is_new(now.alarms, stored.alarms).then_some(Change::Alarms)
         }
+    }
+
+    fn has_other_keys(&self, newest: &Backup) -> bool {
+        let Some(keys) = self.keys.filter(|_| self.revision > newest.revision) else {
+            return false;
+        };
+        let are_back = newest.open_deletion().is_some_and(|deletion| {
+            has_recovered(deletion.keys, keys) && !has_recovered(deletion.keys, newest.keys)
+        });
+        let is_halved = newest.keys.saturating_sub(keys) >= newest.keys.div_ceil(2).max(10);
+        is_halved || are_back || is_mass_deletion(self.keys_before_fall, keys)
     }
 }
 
@@ -74,8 +88,14 @@ mod tests {
         manifest["source"]["settings"] = stored.clone();
         let backup: Backup = from_value(manifest).unwrap();
         let Backup { time, cluster_id, revision, .. } = backup;
-        let mut state =
-            EtcdState { at: time, cluster_id, revision, keys: None, settings: Settings::default() };
+        let mut state = EtcdState {
+            at: time,
+            cluster_id,
+            revision,
+            keys: None,
+            keys_before_fall: 0,
+            settings: Settings::default(),
+        };
         edit(&mut state);
         state.change_since(&backup)
     }
@@ -104,8 +124,11 @@ mod tests {
         for (before, now, expected) in
             [(9, 0, false), (10, 0, true), (101, 51, false), (100, 50, true), (20, 90, false)]
         {
-            let found = change(before, &Value::Null, |state| state.keys = Some(now));
-            assert_eq!(found, expected.then_some(Change::MassDeletion), "{before} {now}");
+            let found = change(before, &Value::Null, |state| {
+                state.keys = Some(now);
+                state.revision += 1;
+            });
+            assert_eq!(found, expected.then_some(Change::Keys), "{before} {now}");
         }
     }
 

@@ -8,11 +8,14 @@ use tracing::warn;
 
 use super::change::EtcdState;
 use crate::backup::formats::settings::Settings;
+use crate::backup::history::census::{KeyCount, is_mass_deletion};
 use crate::backup::tasks::allowance::Allowance;
 use crate::backup::tasks::continuous::{PERIODS, usable_period};
 use crate::backup::{Backup, Recording};
 use crate::clock::{Clock as _, SystemClock};
 use crate::grpc::Client;
+use crate::recovery::ApiError;
+use crate::topology::MemberName;
 
 /// A count delays the writes of a member, so a larger etcd is not counted in each period.
 const KEYS_PER_PERIOD: u64 = 20_000;
@@ -24,6 +27,8 @@ pub(super) struct ChangeChecks {
     allowance: Allowance,
     /// The number of checks that do not count the keys before the next one does.
     until_count: u64,
+    /// The highest count since the last sharp fall.
+    peak: KeyCount,
     /// The number of checks in a row that could not read all that they needed.
     incomplete: u32,
 }
@@ -35,6 +40,7 @@ impl ChangeChecks {
             recording: None,
             allowance: Allowance::default(),
             until_count: 0,
+            peak: KeyCount { revision: 0, keys: 0 },
             incomplete: 0,
         }
     }
@@ -78,20 +84,42 @@ impl ChangeChecks {
         let mut unread = auth.revision.is_none().then(|| {
             "users or roles have changed, because its client URL does not serve /metrics".to_owned()
         });
-        let mut keys = None;
+        let settings = Settings::of(member, auth);
+        let mut state =
+            EtcdState { at, cluster_id, revision, keys: None, keys_before_fall: 0, settings };
         if self.until_count > 0 {
             self.until_count -= 1;
-        } else if revision > newest.revision {
-            match async { client.keys(&member.name, cluster_id).await?.total().await }.await {
-                Ok(total) => keys = Some(total),
-                Err(error) => unread = Some(format!("most keys were deleted: {error}")),
-            }
-            self.until_count = (keys.unwrap_or(0) / KEYS_PER_PERIOD).min(u64::from(PERIODS - 1));
+        } else if revision > newest.revision
+            && let Err(error) = self.count(client, &member.name, &mut state).await
+        {
+            unread = Some(format!("most keys were deleted: {error}"));
         }
         self.incomplete = if unread.is_some() { self.incomplete.saturating_add(1) } else { 0 };
         if let Some(what) = unread.filter(|_| self.incomplete == PERIODS) {
             warn!(target: "hcp_etcd::unchecked", cluster = newest.cluster, "{} does not tell whether {what}", member.name);
         }
-        Some(EtcdState { at, cluster_id, revision, keys, settings: Settings::of(member, auth) })
+        Some(state)
+    }
+
+    async fn count(
+        &mut self,
+        client: &Client,
+        member: &MemberName,
+        state: &mut EtcdState,
+    ) -> Result<(), ApiError> {
+        let reader = client.keys(member, state.cluster_id).await?;
+        let (keys, revision) = reader.total().await?;
+        let has_fallen = is_mass_deletion(self.peak.keys, keys);
+        if has_fallen {
+            // After a compaction, only a backup can tell whether the keys had leases.
+            let durable = reader.without_lease(self.peak.revision).await;
+            state.keys_before_fall = durable.unwrap_or(self.peak.keys);
+        }
+        if has_fallen || keys >= self.peak.keys {
+            self.peak = KeyCount { revision, keys };
+        }
+        state.keys = Some(keys);
+        self.until_count = (keys / KEYS_PER_PERIOD).min(u64::from(PERIODS - 1));
+        Ok(())
     }
 }

@@ -99,3 +99,18 @@ fn the_status_follows_the_table_of_verdicts() {
         }
     }
 }
+
+#[test]
+fn a_mass_deletion_is_a_warning_until_it_is_accepted() {
+    let mut newest = verdicts::rows().pop().unwrap().1;
+    newest["mass_deletion_1"] = newest["loss"].take();
+    newest["mass_deletion_1"]["keys"] = 300.into();
+    newest["mass_deletion_1"]["last_candidate"] = 7.into();
+    for (is_accepted, expected) in [(false, vec![Reason::MassDeletion]), (true, vec![])] {
+        newest["mass_deletion_1"]["is_accepted"] = is_accepted.into();
+        let mut seen = with_members(["well"; 3]);
+        seen.reports.backups = Some(vec![serde_json::from_value(newest.clone()).unwrap()]);
+        let found = seen.judge(now());
+        assert!(found.problems.iter().map(|problem| problem.reason).eq(expected), "{found}");
+    }
+}
