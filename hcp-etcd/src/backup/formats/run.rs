@@ -45,6 +45,11 @@ pub struct FoldRecipe {
 }
 
 impl Run {
+    /// Returns `true` if the restore has asked for the moment `last-good`.
+    pub(in crate::backup) fn is_of_last_good(&self) -> bool {
+        self.asked.ends_with(&crate::backup::Moment::LastGood.to_string())
+    }
+
     /// Returns a time after all writes of the old cluster, and before those of the new cluster.
     pub(in crate::backup) fn time(&self) -> Timestamp {
         self.stopped.unwrap_or(self.began)

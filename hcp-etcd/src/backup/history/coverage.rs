@@ -228,6 +228,17 @@ impl Coverage {
         self.backups.iter().find(|backup| backup.id() == id)
     }
 
+    /// Returns the newest backup if it has writes that follow the end of this recording. A recorder
+    /// may go on at that end only if etcd still has these writes.
+    pub(in crate::backup) fn backup_beyond(&self, stretch: &Stretch<'_>) -> Option<&Backup> {
+        self.taken().next().filter(|newest| {
+            newest.revision > stretch.span.last_revision
+                && newest.time >= stretch.base.time
+                && !self.is_misdated(newest)
+                && ChainId::of(newest).owner == stretch.chain.id.owner
+        })
+    }
+
     /// Returns the last file of the recording that continues a backup.
     pub(super) fn recorded_end(&self, backup: &Backup) -> Option<(&Chain, SegmentFile)> {
         let own = self.chains.iter().filter(|chain| self.is_base(backup, chain));

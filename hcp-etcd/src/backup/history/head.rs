@@ -212,8 +212,13 @@ impl<'a> Prefix<'a, '_> {
         };
         let has_later_deletion =
             tip.backup.open_deletion().is_some_and(|it| it.revision >= run.revision());
+        // An accepted loss has ended the restored branch, too.
+        let has_later_loss =
+            self.open_loss().is_some() || tip.backup.loss.is_some() && run.precedes(tip.backup);
+        // Only a fold shows a recorded mass deletion, so the writes after `last-good` can look good here.
         if !is_wanted
-            || self.open_loss().is_some()
+            || run.is_of_last_good()
+            || has_later_loss
             || has_later_deletion
             || tip.time() > after(run.time(), REVOCABLE)
         {

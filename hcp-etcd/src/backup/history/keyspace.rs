@@ -128,6 +128,11 @@ impl Keyspace {
         }
     }
 
+    /// Returns the position of the newest landmark whose row is still there.
+    pub(super) fn first_unchanged(&self, sample: &Sample) -> Option<usize> {
+        sample.landmarks.iter().position(|mark| self.fate(mark, sample.revision) == Fate::Unchanged)
+    }
+
     fn digest(&self) -> u32 {
         self.keys.values().fold(0, |sum, key| sum.wrapping_add(key.checksum))
     }

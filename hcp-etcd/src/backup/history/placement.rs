@@ -1,5 +1,6 @@
 //! [`Past`]: gives a new backup its branch, and its marks of a loss or of a mass deletion.
 
+use super::census::has_recovered;
 use super::coverage::Coverage;
 use super::survey::{Reference, Surveyed};
 use crate::backup::formats::ancestry::{Ancestry, Cause, Continuity, Evidence, Fork};
@@ -130,7 +131,9 @@ impl Past {
         let Some((run, source)) = self.restore.as_ref().zip(self.restored.as_ref()) else {
             return surveyed.deletion_since_restore(earlier);
         };
-        let mut deletion = surveyed.deletion_since(source)?;
+        // A saved survivor has no sample. The sample of the backup before it has about as many keys.
+        let similar = earlier.sample().filter(|it| has_recovered(it.durable_keys, source.keys));
+        let mut deletion = surveyed.deletion_after(source, source.sample().or(similar))?;
         if source.open_deletion() != Some(&deletion) {
             deletion.revision = deletion.revision.max(run.revision());
             deletion.time = self.previous.backup.time;

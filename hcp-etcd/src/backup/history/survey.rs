@@ -38,6 +38,8 @@ pub(in crate::backup) struct Surveyed {
     pub(in crate::backup) last_write: u64,
     before_deletion: Option<KeyCount>,
     verdicts: Vec<Continuity>,
+    /// For each reference, the position of its newest landmark whose row the database has.
+    unchanged: Vec<Option<usize>>,
 }
 
 struct Comparison {
@@ -45,6 +47,9 @@ struct Comparison {
     by_sample: Option<Continuity>,
     /// For each mark, its checksum, continued with the rows up to the next mark.
     checksums: Vec<u32>,
+    unchanged: Option<usize>,
+    /// The database has a row with the last revision of the reference.
+    has_last_revision: bool,
 }
 
 impl Reference {
@@ -68,6 +73,8 @@ impl Survey {
         let comparison = |reference: Reference| Comparison {
             checksums: reference.marks.iter().map(|mark| mark.1).collect(),
             by_sample: None,
+            unchanged: None,
+            has_last_revision: false,
             reference,
         };
         Self {
@@ -93,7 +100,8 @@ impl Survey {
         }
         self.last_write = row.revision;
         self.keyspace.apply(row);
-        for Comparison { reference, checksums, .. } in &mut self.comparisons {
+        for Comparison { reference, checksums, has_last_revision, .. } in &mut self.comparisons {
+            *has_last_revision |= row.revision == reference.revision;
             let mut pairs = reference.marks.windows(2);
             if let Some(index) =
                 pairs.position(|pair| pair[0].0 < row.revision && row.revision <= pair[1].0)
@@ -109,6 +117,7 @@ impl Survey {
             sample: self.keyspace.sample(self.revision),
             last_write: self.last_write,
             before_deletion: self.census.before_deletion,
+            unchanged: self.comparisons.iter().map(|it| it.unchanged).collect(),
             verdicts: self
                 .comparisons
                 .iter()
@@ -121,11 +130,12 @@ impl Survey {
         if self.revision >= self.counted_from {
             self.census.observe(self.revision, self.keyspace.durable_keys());
         }
-        for Comparison { reference, by_sample, .. } in &mut self.comparisons {
+        for Comparison { reference, by_sample, unchanged, .. } in &mut self.comparisons {
             if let Some(sample) = &reference.sample
                 && by_sample.is_none()
                 && sample.revision <= self.revision
             {
+                *unchanged = self.keyspace.first_unchanged(sample);
                 *by_sample = Some(self.keyspace.continues(sample, sample.revision < self.revision));
             }
         }
@@ -143,6 +153,8 @@ impl Comparison {
         match self.by_sample.unwrap_or(Continuity::Unknown) {
             _ if differs || revision < self.reference.revision => Continuity::No,
             Continuity::Yes(_) if has_recorded_end => Continuity::Yes(Evidence::Exact),
+            // Either etcd has another write there, or a compaction has left only a part of a transaction.
+            Continuity::Yes(_) if self.has_last_revision && marks.len() > 1 => Continuity::Unknown,
             Continuity::Yes(_) if !ends_with_sample => Continuity::Yes(Evidence::Sampled),
             Continuity::Unknown if has_recorded_end => Continuity::Yes(Evidence::Sampled),
             by_sample => by_sample,
@@ -154,6 +166,14 @@ impl Surveyed {
     /// Says whether the database continues the reference with this index.
     pub(in crate::backup) fn continues(&self, reference: usize) -> Continuity {
         self.verdicts.get(reference).copied().unwrap_or(Continuity::Unknown)
+    }
+
+    /// Returns `true` if the database continues a reference, and has the last row that was written there.
+    pub(super) fn has_last_write_of(&self, reference: usize) -> bool {
+        match self.continues(reference) {
+            Continuity::Yes(Evidence::Sampled) => self.unchanged[reference] == Some(0),
+            verdict => verdict.is_yes(),
+        }
     }
 
     /// Returns the state before a mass deletion since the reference with this sample.
@@ -171,12 +191,24 @@ impl Surveyed {
 
     /// Returns the mass deletion that the database inherits from an earlier backup, or has had since.
     pub(in crate::backup) fn deletion_since(&self, earlier: &Backup) -> Option<MassDeletion> {
-        self.inherited_deletion(earlier).or_else(|| {
-            let before = self.before_deletion(earlier.sample())?;
+        self.deletion_after(earlier, earlier.sample())
+    }
+
+    /// Does the same with a sample that stands in for that of `earlier`.
+    pub(super) fn deletion_after(
+        &self,
+        earlier: &Backup,
+        sample: Option<&Sample>,
+    ) -> Option<MassDeletion> {
+        let own = self.before_deletion(sample).map(|before| {
             let is_exact = self.before_deletion == Some(before);
             let last_candidate = if is_exact { before.revision } else { self.sample.revision - 1 };
-            Some(MassDeletion { last_candidate, ..before.deleted_after(earlier) })
-        })
+            MassDeletion { last_candidate, ..before.deleted_after(earlier) }
+        });
+        // The keys may have come back before a second deletion.
+        let is_open =
+            |old: &MassDeletion| own.as_ref().is_none_or(|new| !has_recovered(old.keys, new.keys));
+        self.inherited_deletion(earlier).filter(is_open).or(own)
     }
 
     fn inherited_deletion(&self, earlier: &Backup) -> Option<MassDeletion> {
@@ -200,7 +232,13 @@ impl Surveyed {
     pub(super) fn is_from_before_loss(&self, good: usize, lost: usize) -> bool {
         match self.continues(good) {
             Continuity::Yes(Evidence::Exact) => true,
-            Continuity::Yes(Evidence::Sampled) => !self.continues(lost).is_yes(),
+            Continuity::Yes(Evidence::Sampled) => match self.continues(lost) {
+                // An application creates its first keys at the same revisions again, so only a row counts.
+                Continuity::Yes(Evidence::Sampled) => {
+                    self.unchanged[good].is_some() && self.unchanged[lost].is_none()
+                }
+                verdict => !verdict.is_yes(),
+            },
             Continuity::No | Continuity::Unknown => false,
         }
     }

@@ -86,7 +86,7 @@ impl Coverage {
 /// Returns the standing of a database without a higher revision. `chosen` is the survey of the chosen
 /// data, with the sample of that database as its reference.
 pub(in crate::backup) fn standing_of_older(database: &Surveyed, chosen: &Surveyed) -> Standing {
-    if database.sample.keys == 0 || chosen.continues(0).is_yes() {
+    if database.sample.keys == 0 || chosen.has_last_write_of(0) {
         Standing::Behind
     } else {
         Standing::OtherBranch

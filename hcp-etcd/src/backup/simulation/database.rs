@@ -95,6 +95,11 @@ impl Database {
         &self.rows[self.rows.partition_point(|row| row.revision <= revision)..]
     }
 
+    /// Returns `true` if etcd would report the hash of an earlier snapshot for the revision of that snapshot.
+    pub(super) fn has_hash_of(&self, earlier: &Self) -> bool {
+        self.compacted == earlier.compacted && self.rows.starts_with(&earlier.rows)
+    }
+
     pub(super) fn key_count(&self) -> u64 {
         self.keys.len() as u64
     }

@@ -49,13 +49,11 @@ impl Protector {
         self.next_turn = now + PERIOD;
         let newest = store.newest_taken();
         let is_scheduled = newest.is_none_or(|it| it.backup.time + BACKUP_PERIOD <= now);
-        let mut needs_backup = newest.is_some_and(|it| {
+        let needs_backup = newest.is_some_and(|it| {
             it.database.users != etcd.users || it.database.members != etcd.members
         });
         if self.session.is_none() {
             self.session = Session::at_end(etcd, store);
-            // The lost data may be back.
-            needs_backup |= self.session.is_some() && store.has_open_loss();
         }
         if let Some(session) = &mut self.session {
             session.store(store, now);
@@ -97,7 +95,10 @@ impl Session {
         let coverage = store.coverage();
         let stretches = coverage.stretches();
         let own = stretches.iter().find(|it| it.base.cluster_id.get() == etcd.cluster_id)?;
-        if stretches.iter().any(|other| other.span.from > own.span.until) {
+        let is_enclosing = stretches.iter().any(|other| other.span.from > own.span.until);
+        let needs_return = store.has_open_loss() && own.base.open_loss().is_none();
+        let beyond = coverage.backup_beyond(own).map(|backup| store.open(backup).database);
+        if is_enclosing || needs_return || beyond.is_some_and(|it| !etcd.has_hash_of(&it)) {
             return None;
         }
         let (end, marks) = store.segment(&own.chain.id, *own.files.last()?).marks.split_last()?;

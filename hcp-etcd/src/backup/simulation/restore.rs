@@ -116,8 +116,11 @@ impl SimulatedWorld {
             (None, DataChoice::At(_)) => {
                 let aim = request.aim(held).ok_or("no simulated hint names a revision")?;
                 self.store.choose(coverage, aim).map_err(|error| match error {
-                    BackupError::DataLost(_) => {
-                        format!("{error}\nhint: --at last-good\nhint: backup accept")
+                    BackupError::DataLost(ref loss) => {
+                        format!(
+                            "{error}\nhint: --at last-good\nhint: backup accept\nhint: --backup {}",
+                            loss.last_good
+                        )
                     }
                     _ => error.to_string(),
                 })
@@ -213,9 +216,7 @@ impl SimulatedWorld {
 
 fn survivor_refusal(standing: Standing, warnings: &[DataWarning]) -> String {
     let mut text = format!("{standing:?}\nhint: --save-survivor\nhint: --ignore-survivor");
-    if standing == Standing::Unknown {
-        text += "\nnot proved";
-    }
+
     if warnings.iter().any(|it| matches!(it, DataWarning::LeftByRestore { .. })) {
         text += "\nhint: --at last-good --anew";
     }

@@ -33,6 +33,8 @@ pub(super) struct Start {
     /// The marks after which a watch may begin, the oldest first.
     marks: Vec<Mark>,
     hash: Option<HashKv>,
+    /// The hash of a backup with later revisions than the cursor.
+    later_hash: Option<HashKv>,
     /// `true` if nothing but that hash ties the cursor to etcd.
     pub(super) needs_hash: bool,
 }
@@ -59,11 +61,21 @@ impl Start {
     pub(super) fn at_base(base: &Backup) -> Self {
         let mark = Mark(base.revision.max(EMPTY), 0);
         let cursor = Cursor { chain: ChainId::of(base), mark, proved: base.time, born: base.born };
-        Self { cursor, marks: vec![mark], hash: base.source().hash, needs_hash: false }
+        Self {
+            cursor,
+            marks: vec![mark],
+            hash: base.source().hash,
+            later_hash: None,
+            needs_hash: false,
+        }
     }
 
     /// Returns `None` if the last segment has nothing to compare with.
-    pub(super) fn at_end(stretch: &Stretch<'_>, last: Header) -> Option<Self> {
+    pub(super) fn at_end(
+        stretch: &Stretch<'_>,
+        last: Header,
+        beyond: Option<&Backup>,
+    ) -> Option<Self> {
         let lineage = last.lineage?;
         let (mut marks, hash) = (lineage.marks, last.witness.or(lineage.seam.hash));
         let mark = marks.pop().filter(|mark| mark.0 == last.last)?;
@@ -74,7 +86,8 @@ impl Start {
             proved: last.until.max(stretch.span.until),
             born: stretch.base.born,
         };
-        Some(Self { cursor, marks, hash, needs_hash: false })
+        let later_hash = beyond.and_then(|backup| backup.source().hash);
+        Some(Self { cursor, marks, hash, later_hash, needs_hash: false })
     }
 
     /// Reads as many of the last stored revisions again as etcd has, and compares them.
@@ -144,6 +157,12 @@ impl Start {
             }
             _ if self.needs_hash => return Err(End::Broken(Gap::Unproved)),
             _ => {}
+        }
+        // A disk can go back to a state between the end of the recording and a later backup.
+        if let Some(later) = self.later_hash
+            && !matches!(etcd.hash_at(live, later.revision).await?, Hashed::Hash(present) if present == later)
+        {
+            return Err(End::Broken(Gap::Unproved));
         }
         Ok(Seam { revision, hash: Some(hash) })
     }

@@ -100,8 +100,14 @@ impl Recorder {
         let Some((own, file)) = own.and_then(|own| Some((own, own.files.last()?))) else {
             return Ok(None);
         };
+        let beyond = coverage.backup_beyond(own);
+        if beyond.is_some_and(|backup| backup.revision > live.position.revision) {
+            return Ok(None);
+        }
         match self.store.last_header(&own.folder(), file).await {
-            Ok(last) => Ok(Start::at_end(own, last).filter(|start| self.may_begin(start, live))),
+            Ok(last) => {
+                Ok(Start::at_end(own, last, beyond).filter(|start| self.may_begin(start, live)))
+            }
             Err(error @ BackupError::Store { .. }) => Err(error),
             Err(error) => {
                 warn!(%error, "this chain of recorded changes cannot be continued");
