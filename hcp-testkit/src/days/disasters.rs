@@ -50,7 +50,19 @@ impl<W: World> Play<'_, W> {
     pub(super) fn mount_volumes(&mut self) -> Played {
         self.start_from_copies()?;
         self.judge.loss = None;
+        self.has_late_volumes = true;
+        if self.judge.has_outgrown_backup() {
+            if self.judge.has_compacted && self.run(&Command::Take)?.warnings().next().is_some() {
+                self.look()?;
+                self.accept()?;
+            }
+            self.back_up_late_volumes()?;
+        }
         Ok(())
+    }
+
+    pub(super) fn back_up_late_volumes(&mut self) -> Played {
+        if std::mem::take(&mut self.has_late_volumes) { self.back_up() } else { Ok(()) }
     }
 
     /// etcd stops, and the user restores it.
@@ -122,8 +134,13 @@ impl<W: World> Play<'_, W> {
     /// The user goes on with the result of this restore, whatever it is.
     fn recover(&mut self, flags: Restore) -> Played {
         self.restore(flags)?;
+        let keeps_deletion = self.judge.is_after_deletion(self.judge.ledger.head());
         self.judge.close_loss();
-        if self.application_keys().len() < FIRST_KEYS / 2 { self.install() } else { Ok(()) }
+        if self.application_keys().len() < FIRST_KEYS / 2 {
+            self.install()?;
+        }
+        // A mass deletion stays open until a backup has the keys again.
+        if keeps_deletion { self.back_up() } else { Ok(()) }
     }
 
     fn restore(&mut self, flags: Restore) -> Played {

@@ -38,7 +38,9 @@ impl Holdings {
             let Some(parent) = ledger[write].parent else { continue };
             let has_base = match ledger[parent].last_write {
                 Some(previous) => holdings.writes.contains(&previous),
-                None => holdings.backups.iter().any(|(_, state)| *state == parent),
+                None => {
+                    holdings.backups.iter().any(|(_, state)| ledger[*state].last_write.is_none())
+                }
             };
             holdings.writes.extend(has_base.then_some(write));
         }

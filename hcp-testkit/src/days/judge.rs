@@ -1,6 +1,7 @@
 //! [`Judge`]: knows what has really happened, and compares the product with that.
 
 mod alarms;
+mod limits;
 mod restores;
 mod store;
 
@@ -28,6 +29,8 @@ pub(super) struct Judge {
     given_up: Option<StateId>,
     /// The state of each saved survivor, by the id of its backup.
     survivors: BTreeMap<String, StateId>,
+    /// The good state that the store had, and that the last restore has left out.
+    left_out: Option<StateId>,
     pub(super) disasters: usize,
     pub(super) has_compacted: bool,
     pub(super) has_replaced_keys: bool,
@@ -101,7 +104,7 @@ impl Judge {
     }
 
     /// Returns `true` if a state comes after an open mass deletion.
-    fn is_after_deletion(&self, state: StateId) -> bool {
+    pub(super) fn is_after_deletion(&self, state: StateId) -> bool {
         let deletion = self.loss.and_then(|loss| loss.deletion);
         deletion.is_some_and(|deletion| self.ledger.includes(state, deletion))
     }

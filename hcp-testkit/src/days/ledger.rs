@@ -101,7 +101,10 @@ impl Ledger {
 
     /// Returns `true` if `state` descends from `ancestor`, and no restore lies between them.
     pub(super) fn is_same_cluster(&self, state: StateId, ancestor: StateId) -> bool {
-        self[state].origin == self[ancestor].origin && self.descends(state, ancestor)
+        // Nothing tells two empty starts apart.
+        let is_empty_start = |id: StateId| self[id].parent.is_none();
+        is_empty_start(ancestor) && is_empty_start(self[state].origin)
+            || self[state].origin == self[ancestor].origin && self.descends(state, ancestor)
     }
 
     pub(super) fn descends(&self, state: StateId, ancestor: StateId) -> bool {

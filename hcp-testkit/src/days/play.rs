@@ -22,6 +22,8 @@ pub(super) struct Play<'a, W> {
     /// The state in the copies of the disks.
     pub(super) copied: Option<StateId>,
     pub(super) is_protected: bool,
+    /// `true` if late volumes have come, which may have no backup yet.
+    pub(super) has_late_volumes: bool,
 }
 
 impl Day {
@@ -36,6 +38,7 @@ impl Day {
             next_host: self.settings.members,
             copied: None,
             is_protected: false,
+            has_late_volumes: false,
         };
         if let Err(fault) = play.all(self) {
             play.judge.report(fault.kind, fault.text);

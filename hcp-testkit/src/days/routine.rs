@@ -53,6 +53,7 @@ impl<W: World> Play<'_, W> {
     }
 
     pub(super) fn replace_keys(&mut self) -> Played {
+        self.back_up_late_volumes()?;
         self.judge.has_replaced_keys = true;
         self.application_keys().into_iter().try_for_each(|key| {
             self.put(self.new_key())?;
@@ -78,9 +79,12 @@ impl<W: World> Play<'_, W> {
     }
 
     pub(super) fn compact(&mut self) -> Played {
+        self.look()?;
         self.judge.has_compacted = true;
         let kept = self.dice.pick(&[0, 0, 2]);
         let revision = self.judge.ledger.present().revision.saturating_sub(kept);
+        let revision =
+            self.judge.last_evidence().map_or(revision, |spared| revision.min(spared - 1));
         self.change(&Change::Compact(revision.max(1)))
     }
 
@@ -151,6 +155,8 @@ impl<W: World> Play<'_, W> {
     }
 
     pub(super) fn change_members(&mut self) -> Played {
+        // `backup accept` would otherwise accept the data from before the volumes came.
+        self.back_up_late_volumes()?;
         let sent = self.world.now();
         self.copied = None;
         if self.hosts.len() < 3 {

@@ -43,6 +43,8 @@ impl Judge {
         if plans.iter().all(|plan| plan.warnings().next().is_none()) {
             self.check_nothing_is_left(restored, &served[0]);
         }
+        let best = self.holdings.newest_towards(self.good(), &self.ledger);
+        self.left_out = best.filter(|best| !self.ledger.includes(restored, *best));
         self.ledger.begin(Some(restored), served[0].clone(), started);
         self.disks.clear();
         self.restores += 1;
@@ -77,6 +79,12 @@ impl Judge {
         let keeps_deletion = self.is_after_deletion(restored)
             && [&attempt.wish, &attempt.choice].contains(&&Choice::LastGood);
         if self.ledger.includes(restored, best) && !keeps_deletion {
+            return;
+        }
+        // A hint offers to go back behind a restore of too old data. Its plan must warn, too.
+        let is_correction =
+            self.left_out.is_some_and(|state| self.ledger.includes(restored, state));
+        if is_correction && attempt.choice == Choice::LastGood && !keeps_deletion {
             return;
         }
         // A named backup may be older than the recording. Its plan must warn of that.
