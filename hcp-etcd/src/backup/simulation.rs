@@ -20,6 +20,12 @@ use self::world::SimulatedWorld;
 /// The number of failed days that are shrunk and shown, for each kind of fault.
 const SHOWN: usize = 6;
 
+/// Seeds beyond the default range that have found a fault.
+const PAST_FAILURES: &[u64] = &[
+    310, 345, 449, 516, 776, 1033, 1305, 1503, 1561, 2059, 2362, 2580, 2697, 2976, 4833, 5558,
+    7045, 11151, 11522, 20670,
+];
+
 fn play(day: &Day) -> Report {
     day.play(&mut SimulatedWorld::new(day.settings))
 }
@@ -32,10 +38,19 @@ fn variable(name: &str) -> Option<u64> {
 fn generated_days_keep_the_invariants() {
     let first = variable("HCP_DAYS_FIRST").unwrap_or(1);
     let count = variable("HCP_DAYS_COUNT").unwrap_or_else(|| repeats(300, 10_000));
-    let seeds: Vec<_> = (first..first + count).collect();
+    check(&(first..first + count).collect::<Vec<_>>());
+}
+
+#[test]
+fn days_that_have_failed_keep_the_invariants() {
+    check(PAST_FAILURES);
+}
+
+fn check(seeds: &[u64]) {
+    let count = seeds.len();
     let jobs = std::thread::available_parallelism().map_or(1, NonZero::get);
     let mut reports =
-        in_parallel(&seeds, jobs, |day| Report { transcript: Vec::new(), ..play(&day) });
+        in_parallel(seeds, jobs, |day| Report { transcript: Vec::new(), ..play(&day) });
     reports.sort_by_key(|report| report.day.seed);
     let restores: usize = reports.iter().map(|report| report.restores).sum();
     println!("{count} days with {restores} restores");

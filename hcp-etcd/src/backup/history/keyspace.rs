@@ -13,6 +13,8 @@ use crate::snapshot::rows::Row;
 
 /// A sample has this many recent keys, as many of the oldest keys, and as many from between.
 const GROUP: usize = 8;
+/// The smallest number of keys that are evidence although each has another value by now.
+const FEWEST_CHANGED: usize = 3;
 
 /// The keys that exist, by the hashes of their names.
 #[derive(Default)]
@@ -121,7 +123,13 @@ impl Keyspace {
         // back still has the old keys. So neither a few keys nor the old keys alone are evidence.
         let remains = |fate: &&Fate| **fate != Fate::Gone;
         let has_recent_key = fates.iter().take(GROUP).any(|fate| remains(&fate));
-        if has_recent_key && fates.iter().filter(remains).count() * 3 >= fates.len() {
+        let remaining = fates.iter().filter(remains).count();
+        // If old rows remain, one of them must be known.
+        let has_old_row =
+            self.keys.values().any(|key| !key.has_lease && key.modified <= sample.revision);
+        let is_distinct =
+            fates.contains(&Fate::Unchanged) || remaining >= FEWEST_CHANGED && !has_old_row;
+        if has_recent_key && is_distinct && remaining * 3 >= fates.len() {
             Continuity::Yes(Evidence::Sampled)
         } else {
             Continuity::Unknown

@@ -100,7 +100,9 @@ impl Past {
         let inherited = previous.open_loss().cloned();
         let loss = match cause {
             Some(Cause::Restore | Cause::Return) => None,
-            Some(Cause::Loss) => inherited.or_else(|| Some(self.previous.loss())),
+            Some(Cause::Loss) => {
+                self.loss_of_restored().or(inherited).or_else(|| Some(self.previous.loss()))
+            }
             Some(Cause::Unproved) | None => inherited,
         };
         let deletion = match cause {
@@ -121,6 +123,18 @@ impl Past {
             continuity: Some(continuity),
             fork,
         }));
+    }
+
+    /// Until a restored cluster has a backup, its last good data are those of the restore.
+    fn loss_of_restored(&self) -> Option<Loss> {
+        let source = self.restored.as_ref().filter(|source| source.open_loss().is_none())?;
+        let recipe = self.restore.as_ref()?.recipe.as_ref();
+        Some(Loss {
+            last_good: source.id().to_owned(),
+            revision: recipe.map_or(source.revision, |recipe| recipe.revision),
+            is_recorded: recipe.is_some(),
+            ..self.previous.loss()
+        })
     }
 
     fn deletion_since_restore(
@@ -150,6 +164,10 @@ impl Past {
             _ if !is_sampled && new.has_older_compaction(previous) => Continuity::No,
             // etcd has neither the restored data nor those from before the restore.
             Continuity::Unknown if self.restore.is_some() => Continuity::No,
+            // Any etcd continues an empty one.
+            _ if was_empty && self.restored.as_ref().is_some_and(|it| it.keys > 0) => {
+                Continuity::No
+            }
             Continuity::Unknown if was_empty || !is_sampled && previous.born.is_some() => {
                 Continuity::Yes(Evidence::Sampled)
             }

@@ -1,6 +1,6 @@
 //! Decides whether a member or an import has writes that a restore of the newest data must not drop.
 
-use super::coverage::Coverage;
+use super::coverage::{Coverage, EMPTY};
 use super::head::Aim;
 use super::survey::{Reference, Surveyed};
 use crate::backup::Backup;
@@ -86,7 +86,7 @@ impl Coverage {
 /// Returns the standing of a database without a higher revision. `chosen` is the survey of the chosen
 /// data, with the sample of that database as its reference.
 pub(in crate::backup) fn standing_of_older(database: &Surveyed, chosen: &Surveyed) -> Standing {
-    if database.sample.keys == 0 || chosen.has_last_write_of(0) {
+    if database.sample.revision <= EMPTY || chosen.has_last_write_of(0) {
         Standing::Behind
     } else {
         Standing::OtherBranch

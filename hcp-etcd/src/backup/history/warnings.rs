@@ -66,7 +66,12 @@ impl Coverage {
         let backups = self.taken().map(|backup| (backup.time, backup.revision, backup));
         let spans =
             self.stretches().into_iter().map(|it| (it.span.until, it.span.last_revision, it.base));
-        let later = backups.chain(spans).filter(|(time, revision, base)| {
+        // A saved survivor has no time, and belongs to the history since its restore.
+        let survivors = self.restores.iter().filter_map(|run| {
+            let source = self.backup(&run.backup).filter(|source| source.imported.is_some())?;
+            Some((run.time(), source.revision, source))
+        });
+        let later = backups.chain(spans).chain(survivors).filter(|(time, revision, base)| {
             let is_other_branch = base.loss != chosen.loss && *revision > EMPTY;
             let is_later =
                 *time >= chosen.time || base.fork() == chosen.fork() && chosen.sample().is_some();

@@ -58,7 +58,10 @@ impl Protector {
         if let Some(session) = &mut self.session {
             session.store(store, now);
         } else {
-            let same = store.newest_taken().filter(|it| it.database == *etcd);
+            let recorded = store.segments.iter().map(|it| it.file.until).max();
+            let same = store
+                .newest_taken()
+                .filter(|it| it.database == *etcd && Some(it.backup.time) > recorded);
             self.session = same.map(|base| Session::at_base(&base.backup));
         }
         if is_scheduled || needs_backup || self.session.is_none() {
