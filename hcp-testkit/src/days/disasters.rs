@@ -51,8 +51,10 @@ impl<W: World> Play<'_, W> {
         self.start_from_copies()?;
         self.judge.loss = None;
         self.has_late_volumes = true;
-        if self.judge.has_outgrown_backup() {
-            if self.judge.has_compacted && self.run(&Command::Take)?.warnings().next().is_some() {
+        let is_blank = self.judge.has_blank_backup();
+        if is_blank || self.judge.has_outgrown_backup() {
+            let is_unprovable = is_blank || self.judge.has_compacted;
+            if is_unprovable && self.run(&Command::Take)?.warnings().next().is_some() {
                 self.look()?;
                 self.accept()?;
             }

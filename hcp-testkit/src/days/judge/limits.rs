@@ -1,38 +1,56 @@
-//! The situations in which a compaction leaves the product no evidence. The manual lists them as limits.
+//! The situations that leave the product no evidence. The manual lists them as limits.
 
 use super::Judge;
+use crate::days::ledger::StateId;
 use crate::days::{Event, LEASED_KEYS};
+
+/// A backup with fewer keys does not identify an etcd.
+const FEWEST_KEYS: usize = 3;
 
 impl Judge {
     /// Returns `true` if most keys of the last good backup are gone. After a compaction, nothing shows
     /// that late volumes have the data of that backup.
     pub(in crate::days) fn has_outgrown_backup(&self) -> bool {
-        let ledger = &self.ledger;
-        let taken = self.holdings.backups.iter().filter(|(backup, _)| backup.time.is_some());
-        let good =
-            taken.map(|(_, state)| *state).filter(|state| ledger.descends(ledger.head(), *state));
-        good.max().is_some_and(|state| {
-            let keys = ledger[state].contents.data.range(..LEASED_KEYS.start);
-            let remaining = keys.clone().filter(|(key, _)| ledger.present().data.contains_key(key));
-            remaining.count() * 2 < keys.count()
-        })
+        self.last_good_backup().is_some_and(|state| self.remaining_percent(state) < 50)
     }
 
-    /// Returns the revision that a compaction must spare, because its row is the only evidence of a
-    /// disk that has gone back: no backup has a lost write, and no key still has that row.
+    /// Returns `true` if an etcd without its volumes may continue the last good backup as well as the volumes do.
+    pub(in crate::days) fn has_blank_backup(&self) -> bool {
+        self.last_good_backup()
+            .is_some_and(|state| self.ledger[state].contents.data.len() < FEWEST_KEYS)
+    }
+
+    /// Returns the revision that a compaction must spare. Without that revision, the data after a loss
+    /// would be just like good data whose last writes were overwritten.
     pub(in crate::days) fn last_evidence(&self) -> Option<u64> {
         let ledger = &self.ledger;
-        let loss = self.loss.filter(|loss| loss.cause == Event::RolledBack && !loss.is_reported)?;
-        let is_lost =
-            |state| ledger.descends(loss.good, state) && !ledger.includes(ledger.head(), state);
-        let revision = ledger[self.secured.filter(|state| is_lost(*state))?].contents.revision;
-        // The value of a key is the state that has written it.
-        let has_row = ledger
-            .present()
-            .data
-            .values()
-            .any(|state| ledger[*state].contents.revision == revision);
-        let has_backup = self.holdings.backups.iter().any(|(_, state)| is_lost(*state));
-        (!has_row && !has_backup).then_some(revision)
+        self.loss.filter(|loss| loss.cause != Event::MassDelete && !loss.is_reported)?;
+        let is_lost = |state: &StateId| !ledger.includes(ledger.head(), *state);
+        let stored = ledger[self.secured.filter(is_lost)?].contents.revision;
+        let backup = self.last_good_backup()?;
+        let known = &ledger[backup].contents;
+        // The value of a key is the state that has written the key.
+        let has_wrong_row = ledger.present().data.iter().any(|(key, value)| {
+            let revision = ledger[*value].contents.revision;
+            revision == stored || revision <= known.revision && known.data.get(key) != Some(value)
+        });
+        let is_alike = !has_wrong_row && self.remaining_percent(backup) >= 25;
+        is_alike.then_some(stored)
+    }
+
+    fn last_good_backup(&self) -> Option<StateId> {
+        let taken = self.holdings.backups.iter().filter(|(backup, _)| backup.time.is_some());
+        taken
+            .map(|(_, state)| *state)
+            .filter(|state| self.ledger.descends(self.good(), *state))
+            .max()
+    }
+
+    /// Returns the share of the keys of a state that etcd has now, with any value.
+    fn remaining_percent(&self, state: StateId) -> usize {
+        let keys = self.ledger[state].contents.data.range(..LEASED_KEYS.start);
+        let remaining =
+            keys.clone().filter(|(key, _)| self.ledger.present().data.contains_key(key));
+        (remaining.count() * 100).checked_div(keys.count()).unwrap_or(100)
     }
 }
