@@ -51,6 +51,7 @@ const PROGRAMS: &[(&str, &[&str])] = &[
             "commands::commands_work_on_",
             "commands::metrics::a_real_prometheus_",
             "commands::metrics::a_set_is_derived_from_a_live_",
+            "etcd::days::",
             "etcd::months::",
             "etcd::restores::all_hosts_",
             "etcd::stateful_set::",
