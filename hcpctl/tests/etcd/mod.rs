@@ -1,7 +1,7 @@
 //! Runs `hcpctl etcd` and `hcpctl backup` on real members that these tests start.
 
-mod histories;
 mod days;
+mod histories;
 mod hosts;
 mod losses;
 mod months;

@@ -153,11 +153,11 @@ impl<'a> Prefix<'a, '_> {
         let newest = self.backups.first()?;
         let loss = newest.open_loss()?;
         let is_restored = self.restores.first().is_some_and(|run| !run.precedes(newest));
-        let is_back =
-            self.without_loss().tip().and_then(|tip| tip.stretch).is_some_and(|stretch| {
-                stretch.span.last_revision > loss.revision
-                    && !self.coverage.is_after(newest, stretch.chain)
-            });
+        let is_back = self
+            .without_loss()
+            .tip()
+            .and_then(|tip| tip.stretch)
+            .is_some_and(|stretch| !self.coverage.is_after(newest, stretch.chain));
         (!is_restored && !is_back).then_some(loss)
     }
 

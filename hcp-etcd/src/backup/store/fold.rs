@@ -19,6 +19,7 @@ use crate::backup::formats::manifest::new_file;
 use crate::backup::formats::trail::{Mark, Seam};
 use crate::backup::history::census::may_be_mass_deletion;
 use crate::backup::history::coverage::{Coverage, EMPTY};
+use crate::backup::history::head::Aim;
 use crate::backup::history::survey::{Reference, Survey};
 use crate::backup::store::scratch::unnamed_file;
 use crate::backup::store::segment::Segment;
@@ -111,6 +112,24 @@ impl BackupStore {
         Box::pin(store.put(backup, snapshot)).await
     }
 
+    /// Finds the target of a moment. Only a fold shows a mass deletion that no backup has seen.
+    pub(super) async fn target<'a>(
+        &self,
+        coverage: &'a Coverage,
+        moment: Moment,
+    ) -> Result<Target<'a>, BackupError> {
+        let target = self.listed_target(coverage, moment).await?;
+        if moment == Moment::LastGood
+            && let Ok(Some(head)) = coverage.head(Aim::LAST_GOOD)
+        {
+            let (end, _) = Box::pin(self.build(&target, OldValues::Dropped)).await?;
+            if let Some(good) = coverage.before_recorded_deletion(Aim::LAST_GOOD, &head, &end) {
+                return Ok(Target::new(coverage, &coverage.find(moment)?, good.revision));
+            }
+        }
+        Ok(target)
+    }
+
     /// Names the target's attachment in the manifest of its fold, and returns the stored bytes.
     pub(super) async fn inherit_attachment(
         &self,
@@ -194,7 +213,9 @@ impl BackupStore {
 
     /// Downloads the first base that is intact, and has the history of the chain.
     async fn begin<'a>(&self, target: &Target<'a>) -> Result<(&'a Backup, Progress), BackupError> {
-        let (mut damaged_bases, mut foreign_bases, mut problem) = (Vec::new(), Vec::new(), None);
+        let mut damaged_bases = Vec::new();
+        let mut foreign_bases = target.foreign.clone();
+        let mut problem = None;
         for &base in &target.bases {
             let (unused, error) = match self.open_base(base, target.chain).await {
                 Ok(Some(fold)) => {

@@ -216,7 +216,9 @@ impl BackupStore {
         let expired: BTreeSet<_> =
             retention.expired(backups, SystemClock.now()).into_iter().map(Backup::id).collect();
         let continues = |new: &Backup, old: &Backup| {
-            new.cause_since(old).is_none() && new.mass_deletion == old.mass_deletion
+            new.cluster_id == old.cluster_id
+                && new.cause_since(old).is_none()
+                && new.mass_deletion == old.mass_deletion
         };
         let mut replaced = Vec::new();
         for (age, history) in backups.chunk_by(continues).enumerate() {

@@ -6,12 +6,10 @@ use jiff::Timestamp;
 use object_store::path::Path;
 
 use super::BackupStore;
-use super::fold::OldValues;
 use crate::backup::formats::batch::Arrived;
 use crate::backup::formats::chain::{Chain, SegmentFile};
 use crate::backup::formats::error::not_recorded;
 use crate::backup::history::coverage::{Coverage, Stretch};
-use crate::backup::history::head::Aim;
 use crate::backup::history::timeline::{self, Arrivals, Cause, Doubt};
 use crate::backup::{Backup, BackupError, Moment};
 
@@ -24,6 +22,8 @@ pub(super) struct Target<'a> {
     pub(super) revision: u64,
     /// The backups to build on, the best first.
     pub(super) bases: Vec<&'a Backup>,
+    /// The ids of later backups that look like bases, but are from after a loss.
+    pub(super) foreign: Vec<String>,
     /// The newest earlier backup with an attachment.
     pub(super) whole: Option<&'a Backup>,
 }
@@ -47,12 +47,22 @@ impl<'a> Target<'a> {
                 && backup.time <= stretch.base.time
         });
         let whole = bases.iter().copied().chain(earlier).find(|backup| backup.has_attachment());
-        Self { chain: stretch.chain, revision, bases, whole }
+        let is_foreign = |backup: &&Backup| {
+            backup.loss.is_some()
+                && stretch.chain.has_base(backup)
+                && !coverage.is_base(backup, stretch.chain)
+                && bases
+                    .first()
+                    .is_some_and(|best| (best.revision..=revision).contains(&backup.revision))
+        };
+        let foreign =
+            coverage.backups.iter().filter(is_foreign).map(|it| it.id().to_owned()).collect();
+        Self { chain: stretch.chain, revision, bases, foreign, whole }
     }
 }
 
 impl BackupStore {
-    pub(super) async fn target<'a>(
+    pub(super) async fn listed_target<'a>(
         &self,
         coverage: &'a Coverage,
         moment: Moment,
@@ -70,19 +80,7 @@ impl BackupStore {
         };
         let stretch = coverage.find(moment)?;
         self.check_no_rival(coverage, &stretch, moment).await?;
-        let mut revision = revision.unwrap_or(stretch.span.last_revision);
-        if moment == Moment::LastGood
-            && let Ok(Some(head)) = coverage.head(Aim::LAST_GOOD)
-        {
-            let (end, _) = Box::pin(
-                self.build(&Target::new(coverage, &stretch, revision), OldValues::Dropped),
-            )
-            .await?;
-            revision = coverage
-                .before_recorded_deletion(Aim::LAST_GOOD, &head, &end)
-                .map_or(revision, |good| good.revision);
-        }
-        Ok(Target::new(coverage, &stretch, revision))
+        Ok(Target::new(coverage, &stretch, revision.unwrap_or(stretch.span.last_revision)))
     }
 
     /// Fails if the moment may mean another cluster that was recorded at the same time.
