@@ -243,3 +243,6 @@ impl Surveyed {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -1,7 +1,7 @@
 //! Restores without S3: from the last member, and from a file.
 
 use futures_util::FutureExt as _;
-use hcp::etcd::backup::{Backup, BackupStore, ImportOptions, Recorder};
+use hcp::etcd::backup::{Backup, BackupStore, ImportOptions, Moment, Recorder};
 use hcp::runbooks::{Delivery, MemberData, Plan, Request, RestoreChoices, RunOptions, Salvage};
 use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim};
 use kube::Api;
@@ -179,6 +179,9 @@ async fn a_restore_and_a_salvage_warn_of_a_newer_recording() {
     let backup = world.back_up().await;
     let test = async {
         let plan = async || world.plan(&world.env.client()).await.unwrap().to_string();
+        let choices = RestoreChoices::default().with_moment(Moment::LastGood);
+        let last_good = world.request(&world.env.client()).choices(choices).ready().await.unwrap();
+        assert!(last_good.to_string().contains(&backup.to_string()), "no recording is needed");
         let found = super::Found::of_namespace(&world.env.client(), NAMESPACE).await.unwrap();
         let recorder = Recorder::new(world.store.clone(), PROD, found.client().unwrap());
         let mut state = recorder.subscribe();

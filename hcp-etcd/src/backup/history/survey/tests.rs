@@ -1,0 +1,93 @@
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::path::Path;
+
+use proptest::collection::{btree_map, vec};
+use proptest::prelude::*;
+
+use super::*;
+use crate::backup::BackupStore;
+use crate::backup::formats::ancestry::Cause;
+use crate::snapshot::rows::Change;
+
+/// For each key, `None` for a deletion, or whether the write has a lease.
+type Transaction = BTreeMap<u16, Option<bool>>;
+
+/// Returns the changes of each revision, from revision 2 on.
+fn revisions(transactions: &[Transaction]) -> Vec<(u64, Change)> {
+    let mut live = BTreeMap::new();
+    let mut rows: Vec<(u64, Change)> = Vec::new();
+    for transaction in transactions {
+        let revision = rows.last().map_or(EMPTY, |(last, _)| *last) + 1;
+        for (number, write) in transaction {
+            let key = format!("key/{number}").into_bytes();
+            if let Some(has_lease) = *write {
+                let (created, version) =
+                    live.entry(number).or_insert_with(|| (revision.cast_signed(), 0));
+                *version += 1;
+                let numbers = [*created, revision.cast_signed(), *version];
+                rows.push((revision, Change::put(&key, b"value", numbers, has_lease.into())));
+            } else if live.remove(number).is_some() {
+                rows.push((revision, Change::deletion(&key)));
+            }
+        }
+    }
+    rows
+}
+
+fn survey(rows: &[(u64, Change)], compacted: u64, references: Vec<Reference>) -> Surveyed {
+    let old = rows.iter().filter(|(revision, _)| *revision <= compacted);
+    let newest: BTreeMap<_, _> = old.map(|(revision, change)| (change.key(), *revision)).collect();
+    let mut survey = Survey::new(compacted, references);
+    for (revision, change) in rows {
+        if *revision > compacted || newest[change.key()] == *revision && !change.is_deletion {
+            survey.add(Row {
+                revision: *revision,
+                is_deletion: change.is_deletion,
+                content: &change.row,
+            });
+        }
+    }
+    survey.finish()
+}
+
+proptest! {
+    /// The keys of one transaction share their revisions, and often their one-byte checksums.
+    #[test]
+    fn later_writes_and_compactions_are_never_a_loss(
+        transactions in vec(btree_map(0_u16..300, any::<Option<bool>>(), 1..120), 1..12),
+        sampled in 0_usize..12,
+        compacted in 0_u64..14,
+    ) {
+        let earlier = revisions(&transactions[..sampled.min(transactions.len())]);
+        let sample = survey(&earlier, 0, Vec::new()).sample;
+        let later = revisions(&transactions);
+        let compacted = compacted.min(later.last().map_or(0, |(last, _)| *last));
+        let verdict = survey(&later, compacted, vec![Reference::of_sample(sample.clone())]).continues(0);
+        prop_assert_ne!(verdict, Continuity::No);
+        prop_assert!(compacted > sample.revision || verdict == Continuity::Yes(Evidence::Exact));
+    }
+}
+
+#[tokio::test]
+async fn the_frozen_samples_and_marks_keep_their_meaning() {
+    let directory = Path::new("tests/data/released/store-branches");
+    let store = BackupStore::directory(directory).unwrap();
+    let backups = store.list("main").await.unwrap();
+    let [emptied, deleted, compacted, first] = &backups[..] else { panic!("{backups:?}") };
+    for (new, old, expected) in [
+        (compacted, first, Continuity::Yes(Evidence::Sampled)),
+        (deleted, compacted, Continuity::Yes(Evidence::Exact)),
+        (emptied, deleted, Continuity::No),
+    ] {
+        let path = directory.join(new.path().as_ref());
+        let surveyed =
+            store.survey(File::open(&path).unwrap(), path, vec![Reference::of(old)]).await.unwrap();
+        assert_eq!((surveyed.continues(0), new.continuity()), (expected, Some(expected)));
+        assert_eq!(Some(&surveyed.sample), new.sample());
+    }
+    let deletion = deleted.open_deletion().unwrap();
+    assert_eq!((&*deletion.last_good, deletion.revision, deletion.keys), (compacted.id(), 14, 12));
+    assert_eq!(emptied.cause_since(deleted), Some(Cause::Loss));
+    assert_eq!(first.source().settings.unwrap().auth.revision, Some(1));
+}
