@@ -138,11 +138,10 @@ impl<'a> Prefix<'a, '_> {
 
     /// Returns the state for this aim, without going back behind a restore.
     fn head_of_last_restore(self, aim: Aim) -> Result<Option<Head<'a>>, &'a Loss> {
+        let mut newest = self.without_loss().newest();
         if let Some(loss) = self.open_loss() {
-            let good = self.without_loss().newest().filter(|_| aim.last_good);
-            return good.map(|head| Some(head.earlier())).ok_or(loss);
+            newest = Some(newest.filter(|_| aim.last_good).ok_or(loss)?.earlier());
         }
-        let newest = self.without_loss().newest();
         let deletion =
             newest.as_ref().and_then(|head| head.backup.open_deletion()).filter(|_| aim.last_good);
         Ok(deletion.and_then(|deletion| self.coverage.before_deletion(deletion)).or(newest))

@@ -6,8 +6,8 @@ use proptest::collection::{btree_map, vec};
 use proptest::prelude::*;
 
 use super::*;
-use crate::backup::BackupStore;
 use crate::backup::formats::ancestry::Cause;
+use crate::backup::{BackupStore, DataChoice, Moment};
 use crate::snapshot::rows::Change;
 
 /// For each key, `None` for a deletion, or whether the write has a lease.
@@ -89,5 +89,7 @@ async fn the_frozen_samples_and_marks_keep_their_meaning() {
     let deletion = deleted.open_deletion().unwrap();
     assert_eq!((&*deletion.last_good, deletion.revision, deletion.keys), (compacted.id(), 14, 12));
     assert_eq!(emptied.cause_since(deleted), Some(Cause::Loss));
+    let good = Box::pin(store.choose("main", &DataChoice::At(Moment::LastGood))).await.unwrap();
+    assert_eq!(good.backup, *compacted, "a loss does not make an open mass deletion good");
     assert_eq!(first.source().settings.unwrap().auth.revision, Some(1));
 }
