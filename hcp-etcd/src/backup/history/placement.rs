@@ -21,8 +21,9 @@ pub(in crate::backup) struct Past {
     pub(in crate::backup) good: Option<Tip>,
     /// The restore that has followed `previous`.
     pub(in crate::backup) restore: Option<Run>,
-    /// The backup on which the data of that restore build.
-    restored: Option<Backup>,
+    /// The restore whose cluster has no backup yet, and the backup on which its data build. Backups
+    /// with an open loss may have followed that restore.
+    restored: Option<(Run, Backup)>,
 }
 
 /// A backup, and the end of the recording that continues it.
@@ -56,11 +57,15 @@ impl Past {
     pub(in crate::backup) fn new(coverage: &Coverage, previous: &Backup) -> Self {
         let restore = coverage.restores.first().filter(|run| !run.precedes(previous));
         let good = previous.open_loss().and_then(|loss| coverage.backup(&loss.last_good));
+        let unsaved =
+            coverage.restores.first().filter(|run| !run.precedes(good.unwrap_or(previous)));
         Self {
             previous: Tip::new(coverage, previous),
             good: good.map(|good| Tip::new(coverage, good)),
             restore: restore.cloned(),
-            restored: restore.and_then(|run| Some(coverage.source_of(run)?.backup.clone())),
+            restored: restore
+                .or(unsaved)
+                .and_then(|run| Some((run.clone(), coverage.source_of(run)?.backup.clone()))),
         }
     }
 
@@ -127,7 +132,8 @@ impl Past {
 
     /// Until a restored cluster has a backup, its last good data are those of the restore.
     fn loss_of_restored(&self) -> Option<Loss> {
-        let source = self.restored.as_ref().filter(|source| source.open_loss().is_none())?;
+        let (_, source) =
+            self.restored.as_ref().filter(|(_, source)| source.open_loss().is_none())?;
         let recipe = self.restore.as_ref()?.recipe.as_ref();
         Some(Loss {
             last_good: source.id().to_owned(),
@@ -142,7 +148,7 @@ impl Past {
         earlier: &Backup,
         surveyed: &Surveyed,
     ) -> Option<MassDeletion> {
-        let Some((run, source)) = self.restore.as_ref().zip(self.restored.as_ref()) else {
+        let Some((run, source)) = &self.restored else {
             return surveyed.deletion_since_restore(earlier);
         };
         // A saved survivor has no sample. The sample of the backup before it has about as many keys.
@@ -159,15 +165,15 @@ impl Past {
         let previous = &self.previous.backup;
         let is_sampled = previous.sample().is_some();
         let was_empty = previous.keys == 0 && self.previous.end.is_none();
+        let has_restored_keys = self.restore.is_some()
+            && self.restored.as_ref().is_some_and(|(_, source)| source.keys > 0);
         match surveyed.continues(PREVIOUS) {
             _ if new.is_reborn_since(previous) || by_hash == Continuity::No => Continuity::No,
             _ if !is_sampled && new.has_older_compaction(previous) => Continuity::No,
             // etcd has neither the restored data nor those from before the restore.
             Continuity::Unknown if self.restore.is_some() => Continuity::No,
             // Any etcd continues an empty one.
-            _ if was_empty && self.restored.as_ref().is_some_and(|it| it.keys > 0) => {
-                Continuity::No
-            }
+            _ if was_empty && has_restored_keys => Continuity::No,
             Continuity::Unknown if was_empty || !is_sampled && previous.born.is_some() => {
                 Continuity::Yes(Evidence::Sampled)
             }
