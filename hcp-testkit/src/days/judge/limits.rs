@@ -1,8 +1,8 @@
 //! The situations that leave the product no evidence. The manual lists them as limits.
 
 use super::Judge;
+use crate::days::LEASED_KEYS;
 use crate::days::ledger::StateId;
-use crate::days::{Event, LEASED_KEYS};
 
 /// A backup with fewer keys does not identify an etcd.
 const FEWEST_KEYS: usize = 3;
@@ -24,7 +24,12 @@ impl Judge {
     /// would be just like good data whose last writes were overwritten.
     pub(in crate::days) fn last_evidence(&self) -> Option<u64> {
         let ledger = &self.ledger;
-        self.loss.filter(|loss| loss.cause != Event::MassDelete && !loss.is_reported)?;
+        let loss = self.loss.filter(|loss| !loss.is_reported)?;
+        if let Some(deletion) = loss.deletion {
+            // A backup from before the keys came does not show that they are gone.
+            let has_backup = self.last_good_backup().is_some_and(|state| self.has_many_keys(state));
+            return (!has_backup).then(|| ledger[deletion].contents.revision);
+        }
         let is_lost = |state: &StateId| !ledger.includes(ledger.head(), *state);
         let stored = ledger[self.secured.filter(is_lost)?].contents.revision;
         let backup = self.last_good_backup()?;

@@ -2,6 +2,7 @@
 
 use super::Judge;
 use crate::days::holdings::Holdings;
+use crate::days::ledger::StateId;
 use crate::days::{Fault, FaultKind, Host, Inventory, LEASED_KEYS, Settings};
 
 /// The backups that may stay beside those of the rules: the bases of a recording, and one that is in doubt.
@@ -69,9 +70,12 @@ impl Judge {
     }
 
     pub(in crate::days) fn has_many_stored_keys(&self) -> bool {
-        let has_many =
-            |id| self.ledger[id].contents.data.range(..LEASED_KEYS.start).count() >= MANY_KEYS;
-        self.secured.is_some_and(has_many) && has_many(self.ledger.head())
+        self.secured.is_some_and(|state| self.has_many_keys(state))
+            && self.has_many_keys(self.ledger.head())
+    }
+
+    pub(super) fn has_many_keys(&self, state: StateId) -> bool {
+        self.ledger[state].contents.data.range(..LEASED_KEYS.start).count() >= MANY_KEYS
     }
 
     /// Returns the ids of the good backups that lack stored writes.
