@@ -13,6 +13,7 @@ impl Coverage {
         aim: Option<Aim>,
     ) -> Vec<DataWarning> {
         let mut warnings = Vec::from_iter(self.later_data(chosen));
+        warnings.extend(self.unproved(chosen));
         let Some(aim) = aim else { return warnings };
         let newest = self.in_order().first().copied();
         let good_revision = newest.filter(|_| aim.last_good).and_then(|newest| {
@@ -54,12 +55,24 @@ impl Coverage {
                 warnings.push(DataWarning::RestoredDataGone { began });
             }
         }
-        let unproved = chosen.fork().filter(|fork| {
+        warnings
+    }
+
+    fn unproved(&self, chosen: &Backup) -> Option<DataWarning> {
+        // A saved survivor has no branch of its own, and inherits the doubt about the backup before it.
+        let placed = match chosen.imported.as_ref().filter(|_| chosen.sample().is_none()) {
+            Some(imported) => self
+                .in_order()
+                .into_iter()
+                .find(|it| it.time < imported.at)
+                .filter(|it| it.revision <= chosen.revision)?,
+            None => chosen,
+        };
+        let fork = placed.fork().filter(|fork| {
             fork.cause == Cause::Unproved
                 && self.acceptance.is_none_or(|accepted| fork.time >= accepted.until)
-        });
-        warnings.extend(unproved.map(|fork| DataWarning::Unproved { backup: fork.after.clone() }));
-        warnings
+        })?;
+        Some(DataWarning::Unproved { backup: fork.after.clone() })
     }
 
     fn later_data(&self, chosen: &Backup) -> Option<DataWarning> {
