@@ -6,6 +6,7 @@ use super::survey::{Reference, Surveyed};
 use crate::backup::formats::ancestry::{Ancestry, Cause, Continuity, Evidence, Fork};
 use crate::backup::formats::chain::{ChainId, SegmentFile};
 use crate::backup::formats::run::Run;
+use crate::backup::formats::sample::Sample;
 use crate::backup::formats::trail::Mark;
 use crate::backup::{Backup, Loss, MassDeletion};
 
@@ -24,6 +25,8 @@ pub(in crate::backup) struct Past {
     /// The restore whose cluster has no backup yet, and the backup on which its data build. Backups
     /// with an open loss may have followed that restore.
     restored: Option<(Run, Backup)>,
+    /// The samples of all backups, if the restored backup has none.
+    samples: Vec<Sample>,
 }
 
 /// A backup, and the end of the recording that continues it.
@@ -59,13 +62,17 @@ impl Past {
         let good = previous.open_loss().and_then(|loss| coverage.backup(&loss.last_good));
         let unsaved =
             coverage.restores.first().filter(|run| !run.precedes(good.unwrap_or(previous)));
+        let restored = restore
+            .or(unsaved)
+            .and_then(|run| Some((run.clone(), coverage.source_of(run)?.backup.clone())));
+        let lacks_sample = restored.as_ref().is_some_and(|(_, source)| source.sample().is_none());
+        let samples = coverage.taken().filter_map(Backup::sample).filter(|_| lacks_sample);
         Self {
             previous: Tip::new(coverage, previous),
             good: good.map(|good| Tip::new(coverage, good)),
             restore: restore.cloned(),
-            restored: restore
-                .or(unsaved)
-                .and_then(|run| Some((run.clone(), coverage.source_of(run)?.backup.clone()))),
+            samples: samples.cloned().collect(),
+            restored,
         }
     }
 
@@ -151,8 +158,14 @@ impl Past {
         let Some((run, source)) = &self.restored else {
             return surveyed.deletion_since_restore(earlier);
         };
-        // A saved survivor has no sample. The sample of the backup before it has about as many keys.
-        let similar = earlier.sample().filter(|it| has_recovered(it.durable_keys, source.keys));
+        // A saved survivor has no sample, so the earlier sample with the nearest number of keys stands in.
+        let similar = self
+            .samples
+            .iter()
+            .filter(|it| {
+                it.revision <= source.revision && has_recovered(it.durable_keys, source.keys)
+            })
+            .min_by_key(|it| it.durable_keys.abs_diff(source.keys));
         let mut deletion = surveyed.deletion_after(source, source.sample().or(similar))?;
         if source.open_deletion() != Some(&deletion) {
             deletion.revision = deletion.revision.max(run.revision());
