@@ -40,11 +40,27 @@ impl<W: World> Play<'_, W> {
     pub(super) fn lose_data(&mut self, cause: Event) -> Played {
         self.judge.open_loss(cause);
         match cause {
-            Event::MassDelete => self.change(&Change::Delete(BIRTH_KEY + 1..LEASED_KEYS.end)),
+            Event::MassDelete => self.delete_all_keys(),
             Event::RolledBack => self.start_from_copies(),
             Event::VolumesLate => self.copy_disks().and_then(|()| self.start_empty()),
             _ => self.stop().and_then(|()| self.start_empty()),
         }
+    }
+
+    /// Sometimes, one backup is taken in the middle of the deletion, and one after its end. Only the second must warn.
+    fn delete_all_keys(&mut self) -> Played {
+        let keys = self.application_keys();
+        let all = Change::Delete(BIRTH_KEY + 1..LEASED_KEYS.end);
+        if keys.len() < FIRST_KEYS
+            || self.judge.disasters > 1
+            || !self.judge.ledger.head().is_multiple_of(2)
+        {
+            return self.change(&all);
+        }
+        self.change(&Change::Delete(BIRTH_KEY + 1..keys[keys.len() * 2 / 3]))?;
+        self.run(&Command::Take)?;
+        self.change(&all)?;
+        self.back_up()
     }
 
     pub(super) fn mount_volumes(&mut self) -> Played {
