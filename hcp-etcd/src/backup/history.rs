@@ -12,6 +12,7 @@
 
 pub(super) mod census;
 pub(super) mod coverage;
+mod deletions;
 mod expiry;
 pub(super) mod head;
 mod keyspace;

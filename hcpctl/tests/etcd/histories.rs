@@ -265,3 +265,31 @@ async fn an_encrypted_store_gets_no_name_and_no_value_in_plain() {
     host.restore(&format!("--identity-file key.txt {}", printed(&saved, "any --at by ")), 0);
     assert_eq!(host.start().await, 5);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn neither_a_backup_in_its_middle_nor_an_older_version_hides_a_mass_deletion() {
+    for steps in [[55, 90], [62, 99]] {
+        let mut host = Host::with_keys(100).await;
+        let mut taken = host.take();
+        for end in steps {
+            assert!(!taken.contains("warning"));
+            let range = DeleteOptions::new().with_range(format!("key/{end:04}"));
+            host.etcd.delete("key/", Some(range)).await.unwrap();
+            taken = host.take();
+            host.hosts.run(PRUNE, 0);
+        }
+        assert!(taken.contains("most of the 100 keys were deleted"));
+
+        // Version 0.1.3 writes neither field.
+        let name = format!("store/main/{}.json", id_in(&host.take()).split('-').next().unwrap());
+        let path = host.hosts.path(&name);
+        let mut manifest: serde_json::Map<_, _> =
+            serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
+        manifest.retain(|field, _| !["ancestry_1", "mass_deletion_1"].contains(&field.as_str()));
+        fs::write(&path, serde_json::to_vec(&manifest).unwrap()).unwrap();
+        host.hosts.run(PRUNE, 0);
+        host.stop().await;
+        host.restore("--at last-good", 0);
+        assert_eq!(host.start().await, 100);
+    }
+}

@@ -11,10 +11,23 @@ use super::sample::Sample;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(in crate::backup) struct Ancestry {
     pub(in crate::backup) sample: Sample,
-    /// Whether the backup continues the previous backup. `None` if the writer has seen no backup.
+    /// The result of the comparison with the previous backup. `None` if the writer has seen no backup.
     pub(in crate::backup) continuity: Option<Continuity>,
     /// The beginning of the backup's branch. `None` for the first branch.
     pub(in crate::backup) fork: Option<Fork>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(in crate::backup) decline: Option<Decline>,
+}
+
+/// A series of deletions that may become a mass deletion. A backup may be taken in the middle of a mass deletion.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(in crate::backup) struct Decline {
+    /// The mark that a later backup gets if the deletions go on.
+    pub(in crate::backup) mark: MassDeletion,
+    /// The time of the first backup with this decline.
+    pub(in crate::backup) since: Timestamp,
+    /// The revision of the last deletion.
+    pub(in crate::backup) last_deletion: u64,
 }
 
 /// Says whether some data continue earlier data, so that they lack none of the earlier writes.

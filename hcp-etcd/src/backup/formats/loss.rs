@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::ancestry::MassDeletion;
 use crate::backup::Backup;
 
-/// A loss of data in etcd. Each later backup has this mark, until a restore or
+/// A loss of data in etcd. Each later backup has this mark, until a restore, the return of the data, or
 /// [`BackupStore::accept_loss`](crate::backup::BackupStore::accept_loss). No default chooses such a backup.
 #[non_exhaustive]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

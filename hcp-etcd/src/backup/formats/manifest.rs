@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use object_store::path::Path;
 use serde::{Deserialize, Serialize};
 
-use super::ancestry::{Ancestry, Cause, Continuity, Fork, MassDeletion};
+use super::ancestry::{Ancestry, Cause, Continuity, Decline, Fork, MassDeletion};
 use super::sample::Sample;
 use crate::counted::counted;
 use crate::health::HashKv;
@@ -219,6 +219,10 @@ impl Backup {
 
     pub(in crate::backup) fn sample(&self) -> Option<&Sample> {
         Some(&self.ancestry.as_ref()?.sample)
+    }
+
+    pub(in crate::backup) fn decline(&self) -> Option<&Decline> {
+        self.ancestry.as_ref()?.decline.as_ref()
     }
 
     pub(in crate::backup) fn fork(&self) -> Option<&Fork> {

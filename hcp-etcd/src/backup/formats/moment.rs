@@ -13,13 +13,14 @@ use crate::backup::{Backup, BackupError};
 #[non_exhaustive]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Moment {
-    /// The newest state in the store.
+    /// The newest state in the store. Until a restored cluster has a backup, that is the restored state.
     Latest,
     /// The last revision that had reached the recorder by this time.
     Time(Timestamp),
     /// This revision.
     Revision(u64),
-    /// The newest state from before a [loss of data](crate::backup::Loss). Without a loss, it is the newest state.
+    /// The newest state from before a [loss of data](crate::backup::Loss) or a
+    /// [mass deletion](crate::backup::MassDeletion). Without either, it is the newest state.
     LastGood,
 }
 

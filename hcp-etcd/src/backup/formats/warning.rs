@@ -44,7 +44,7 @@ pub enum DataWarning {
         /// The id of that backup.
         backup: String,
     },
-    /// A member or an import has writes that the chosen data may lack, but is no survivor.
+    /// A member or an import has writes that the chosen data may lack, but does not count as a survivor.
     #[non_exhaustive]
     OtherData {
         /// The member, or the id of the import.

@@ -5,7 +5,7 @@ use crate::backup::{Backup, MassDeletion};
 /// The smallest number of keys in a mass deletion.
 const FEWEST: u64 = 10;
 /// The number of revisions without a deletion that ends a series of deletions.
-const PAUSE: u64 = 100;
+pub(super) const PAUSE: u64 = 100;
 
 /// The number of keys at one revision.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -18,8 +18,8 @@ pub(in crate::backup) struct KeyCount {
 pub(super) struct Census {
     keys: u64,
     /// The state before the present series of deletions.
-    series: Option<KeyCount>,
-    last_deletion: u64,
+    pub(super) series: Option<KeyCount>,
+    pub(super) last_deletion: u64,
     /// The state before a mass deletion from which etcd has not recovered.
     pub(super) before_deletion: Option<KeyCount>,
 }
@@ -28,10 +28,10 @@ impl Census {
     pub(super) fn observe(&mut self, revision: u64, keys: u64) {
         let earlier = std::mem::replace(&mut self.keys, keys);
         // A few deletions before a creation, or before one large deletion, are ordinary work.
-        let is_turning_point = keys > earlier || is_mass_deletion(earlier, keys);
+        let is_turning_point = keys > earlier || is_decline(earlier, keys);
         self.series.take_if(|start| {
             revision > self.last_deletion + PAUSE
-                || is_turning_point && start.keys < earlier + FEWEST
+                || is_turning_point && !is_decline(start.keys, earlier)
         });
         self.before_deletion.take_if(|before| has_recovered(before.keys, keys));
         if keys < earlier {
@@ -68,7 +68,14 @@ pub(in crate::backup) const fn has_recovered(before: u64, now: u64) -> bool {
     now >= before / 2
 }
 
+/// Returns `true` if more keys are gone than ordinary work explains.
+pub(super) fn is_decline(before: u64, after: u64) -> bool {
+    before.saturating_sub(after) >= FEWEST.max(before / 20)
+}
+
 /// Returns `false` if so few deletions since a backup cannot be a mass deletion. This saves a survey.
 pub(in crate::backup) fn may_be_mass_deletion(base: &Backup, deletions: u64) -> bool {
-    deletions >= FEWEST.max(base.sample().map_or(base.keys, |sample| sample.durable_keys) / 2)
+    base.decline().is_some() && deletions > 0
+        || deletions
+            >= FEWEST.max(base.sample().map_or(base.keys, |sample| sample.durable_keys) / 2)
 }

@@ -254,8 +254,10 @@ impl Coverage {
 
     /// Returns `true` if these revisions have outlived the next segments because a restore may need them.
     fn is_kept_alone(&self, chain: &Chain, first: u64, last: u64) -> bool {
-        let deletions =
-            self.taken().filter_map(|backup| Some(backup.mass_deletion.as_ref()?.last_candidate));
+        let marks = self
+            .taken()
+            .filter_map(|it| it.mass_deletion.as_deref().or_else(|| Some(&it.decline()?.mark)));
+        let deletions = marks.map(|mark| mark.last_candidate);
         let restored = self.restores.iter().filter_map(|run| Some(run.recipe.as_ref()?.revision));
         deletions.chain(restored).any(|revision| (first..=last).contains(&revision))
             && self.bases(chain).last().is_some_and(|base| base.revision > last)

@@ -54,8 +54,12 @@ impl Coverage {
     fn needed_states(&self) -> Vec<Head<'_>> {
         let aims = [Aim::LATEST, Aim::LAST_GOOD, Aim::BEFORE_MISTAKE];
         let mut states: Vec<_> = aims.into_iter().filter_map(|aim| self.head(aim).ok()?).collect();
-        let deletions: Vec<_> =
-            states.iter().filter_map(|head| head.backup.open_deletion()).collect();
+        let deletions: Vec<_> = states
+            .iter()
+            .filter_map(|head| {
+                head.backup.open_deletion().or_else(|| Some(&head.backup.decline()?.mark))
+            })
+            .collect();
         states.extend(deletions.into_iter().filter_map(|deletion| self.before_deletion(deletion)));
         // Only the restored data show that a restore has left out good data.
         if let Some(run) = self.restores.first()

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use super::census::has_recovered;
 use super::coverage::Coverage;
 use crate::backup::formats::ancestry::Cause;
 use crate::backup::formats::chain::SegmentFile;
@@ -145,6 +146,13 @@ impl Coverage {
                     id.map_or(last, |id| last_of.insert(id, index)).map(|it| &backups[it]);
                 let derived =
                     previous.and_then(|it| self.derived_loss(it, it.open_loss().cloned(), backup));
+                // An older version passes on a loss, but knows no mass deletion.
+                let deletion = previous.and_then(Backup::open_deletion).filter(|open| {
+                    backup.continuity().is_none() && !has_recovered(open.keys, backup.keys)
+                });
+                if let Some(deletion) = deletion.cloned() {
+                    backups[index].mass_deletion = Some(Box::new(deletion));
+                }
                 backups[index].loss = backups[index].loss.take().or_else(|| derived.map(Box::new));
                 last = Some(index);
             }

@@ -128,10 +128,14 @@ impl Past {
         let fork =
             cause.map(|cause| Fork { cause, after: previous.id().to_owned(), time: previous.time });
         let fork = fork.or_else(|| previous.fork().cloned());
+        let is_ordinary =
+            matches!(cause, None | Some(Cause::Unproved)) && loss.is_none() && deletion.is_none();
+        let decline = surveyed.decline_since(previous, new.time).filter(|_| is_ordinary);
         new.loss = loss.map(Box::new);
         new.mass_deletion = deletion.map(Box::new);
         new.ancestry = Some(Box::new(Ancestry {
             sample: surveyed.sample,
+            decline,
             continuity: Some(continuity),
             fork,
         }));
@@ -198,6 +202,10 @@ impl Past {
 
 /// Gives its sample to a backup that could not be compared with any other.
 pub(in crate::backup) fn place_first(new: &mut Backup, surveyed: Surveyed) {
-    new.ancestry =
-        Some(Box::new(Ancestry { sample: surveyed.sample, continuity: None, fork: None }));
+    new.ancestry = Some(Box::new(Ancestry {
+        sample: surveyed.sample,
+        continuity: None,
+        fork: None,
+        decline: None,
+    }));
 }

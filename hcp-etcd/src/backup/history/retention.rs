@@ -78,6 +78,10 @@ impl Retention {
             kept |= newest_first.get(index + 1).is_some_and(|older| {
                 older.revision > backup.revision || backup.has_older_compaction(older)
             });
+            // Only this manifest stores the mass deletion that the backups of an older version inherit.
+            kept |= backup.open_deletion().is_some()
+                && backup.continuity().is_some()
+                && newest_first[..index].iter().all(|newer| newer.continuity().is_none());
             born = backup.born.or(born);
             kept |= spared.insert((backup.cluster_id, born, backup.unsaved_keys.is_empty()));
             kept |= backup.has_attachment() && attached.insert((backup.cluster_id, born));

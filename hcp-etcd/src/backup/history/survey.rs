@@ -1,12 +1,12 @@
 //! [`Survey`]: reads the rows of a database once, and says which earlier states the database continues.
 
-use super::census::{Census, KeyCount, has_recovered, is_mass_deletion};
+use super::census::{Census, KeyCount};
 use super::coverage::EMPTY;
 use super::keyspace::Keyspace;
+use crate::backup::Backup;
 use crate::backup::formats::ancestry::{Continuity, Evidence};
 use crate::backup::formats::sample::Sample;
 use crate::backup::formats::trail::Mark;
-use crate::backup::{Backup, MassDeletion};
 use crate::snapshot::rows::Row;
 
 /// All that is known of an earlier state without a private key.
@@ -34,9 +34,13 @@ pub(in crate::backup) struct Survey {
 #[derive(Debug, Clone)]
 pub(in crate::backup) struct Surveyed {
     pub(in crate::backup) sample: Sample,
-    /// The revision of the last write. The raise of a restore is no write.
+    /// The revision of the last write. The revision that a restore adds does not count.
     pub(in crate::backup) last_write: u64,
-    before_deletion: Option<KeyCount>,
+    pub(super) before_deletion: Option<KeyCount>,
+    /// The state before the series of deletions with which the database ends.
+    pub(super) series: Option<KeyCount>,
+    /// The revision of the last deletion, or 0.
+    pub(super) last_deletion: u64,
     verdicts: Vec<Continuity>,
     /// For each reference, the position of its newest landmark whose row the database has.
     unchanged: Vec<Option<usize>>,
@@ -117,6 +121,8 @@ impl Survey {
             sample: self.keyspace.sample(self.revision),
             last_write: self.last_write,
             before_deletion: self.census.before_deletion,
+            series: self.census.series,
+            last_deletion: self.census.last_deletion,
             unchanged: self.comparisons.iter().map(|it| it.unchanged).collect(),
             verdicts: self
                 .comparisons
@@ -174,55 +180,6 @@ impl Surveyed {
             Continuity::Yes(Evidence::Sampled) => self.unchanged[reference] == Some(0),
             verdict => verdict.is_yes(),
         }
-    }
-
-    /// Returns the state before a mass deletion since the reference with this sample.
-    pub(super) fn before_deletion(&self, earlier: Option<&Sample>) -> Option<KeyCount> {
-        let sampled = earlier.map(|it| KeyCount { revision: it.revision, keys: it.durable_keys });
-        let sampled =
-            sampled.filter(|before| is_mass_deletion(before.keys, self.sample.durable_keys));
-        // A compaction may have removed the first part of the deletion.
-        let counted = self.before_deletion.filter(|counted| {
-            earlier.is_none_or(|earlier| counted.revision >= earlier.revision)
-                && sampled.is_none_or(|before| has_recovered(before.keys, counted.keys))
-        });
-        counted.or(sampled)
-    }
-
-    /// Returns the mass deletion that the database inherits from an earlier backup, or has had since.
-    pub(in crate::backup) fn deletion_since(&self, earlier: &Backup) -> Option<MassDeletion> {
-        self.deletion_after(earlier, earlier.sample())
-    }
-
-    /// Does the same with a sample that stands in for that of `earlier`.
-    pub(super) fn deletion_after(
-        &self,
-        earlier: &Backup,
-        sample: Option<&Sample>,
-    ) -> Option<MassDeletion> {
-        let own = self.before_deletion(sample).map(|before| {
-            let is_exact = self.before_deletion == Some(before);
-            let last_candidate = if is_exact { before.revision } else { self.sample.revision - 1 };
-            MassDeletion { last_candidate, ..before.deleted_after(earlier) }
-        });
-        // The keys may have come back before a second deletion.
-        let is_open =
-            |old: &MassDeletion| own.as_ref().is_none_or(|new| !has_recovered(old.keys, new.keys));
-        self.inherited_deletion(earlier).filter(is_open).or(own)
-    }
-
-    fn inherited_deletion(&self, earlier: &Backup) -> Option<MassDeletion> {
-        earlier
-            .open_deletion()
-            .filter(|open| !has_recovered(open.keys, self.sample.durable_keys))
-            .cloned()
-    }
-
-    /// Does the same as [`deletion_since`](Self::deletion_since) after a restore of unknown data, which
-    /// may have had few keys from the start.
-    pub(super) fn deletion_since_restore(&self, earlier: &Backup) -> Option<MassDeletion> {
-        self.inherited_deletion(earlier)
-            .or_else(|| Some(self.before_deletion?.deleted_after(earlier)))
     }
 
     /// Returns `true` if the database has the data from before a loss. Both are indexes of references.

@@ -124,7 +124,11 @@ impl BackupStore {
         {
             let (end, _) = Box::pin(self.build(&target, OldValues::Dropped)).await?;
             if let Some(good) = coverage.before_recorded_deletion(Aim::LAST_GOOD, &head, &end) {
-                return Ok(Target::new(coverage, &coverage.find(moment)?, good.revision));
+                let stretch = good.stretch.map_or_else(|| coverage.find(moment), Ok)?;
+                if !stretch.has_revision(good.revision) {
+                    return Err(coverage.no_span(moment));
+                }
+                return Ok(Target::new(coverage, &stretch, good.revision));
             }
         }
         Ok(target)

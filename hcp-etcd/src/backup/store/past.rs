@@ -30,8 +30,14 @@ impl BackupStore {
         openshift_id: Option<&str>,
     ) -> Result<Option<Past>, BackupError> {
         let mut found = self.find_recent(cluster, openshift_id).await?;
-        if found.backups.iter().any(|backup| backup.open_loss().is_some()) {
-            // The last good backup may be older than the recent ones.
+        let may_inherit_mark = |backup: &Backup| {
+            backup.open_loss().is_some() || backup.sample().is_none() && backup.imported.is_none()
+        };
+        let restore = self.finished_restores(cluster, &found.files).await?.into_iter().next();
+        let is_just_restored =
+            restore.is_some_and(|run| !found.backups.iter().any(|it| run.precedes(it)));
+        if is_just_restored || found.backups.iter().any(may_inherit_mark) {
+            // The last good backup, or the source of the restore, may be older than the recent backups.
             found = self.find(cluster).await?;
         }
         let chains = self.permitted_chains(cluster).await?;

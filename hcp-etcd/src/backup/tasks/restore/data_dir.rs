@@ -31,7 +31,7 @@ pub struct HostOptions {
     pub members: Vec<(MemberName, EtcdUrl)>,
     /// The user id and the group id with which etcd runs. `None` takes those of the old data.
     pub owner: Option<(u32, u32)>,
-    /// The [`run`](HostRestored::run) of the first host. It is only needed if the hosts share no
+    /// The [`run`](crate::backup::HostRestored::run) of the first host. It is only needed if the hosts share no
     /// store that they can write.
     pub run: Option<String>,
     /// The directory of the write-ahead log (`etcd --wal-dir`). Default: the log is in the data directory.
