@@ -51,8 +51,8 @@ const LONG: &[Example] = &[
     ("dump", &[]),
 ];
 
-/// The examples that need a server of the reader. Clippy checks them, and tests make their calls.
-const WITHOUT_SAMPLE: &[&str] = &["any_etcd"];
+/// The examples that need a server or a program of the reader. Clippy checks them, and tests make their calls.
+const WITHOUT_SAMPLE: &[&str] = &["any_etcd", "days"];
 
 /// Returns the examples of a run.
 fn of(extent: Extent) -> Vec<Example> {
@@ -77,7 +77,10 @@ pub(crate) fn run(extent: Extent, assets: &Folders, notes: &Notes) -> Result<()>
         let remedy = format!("add a row for it to {}", file!());
         return Err(Error::new(format!("example `{name}`"), "nothing runs it", remedy));
     }
-    notes.leave_out(format!("examples that need your server: {}", WITHOUT_SAMPLE.join(", ")));
+    notes.leave_out(format!(
+        "examples that need your server or program: {}",
+        WITHOUT_SAMPLE.join(", ")
+    ));
     if extent < Extent::All {
         let names: Vec<_> = LONG.iter().map(|(name, _)| *name).collect();
         notes.leave_out(format!("examples (--all): {}", names.join(", ")));

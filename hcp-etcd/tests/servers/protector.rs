@@ -49,7 +49,6 @@ async fn readiness_and_series_end_with_the_protector() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "long: cargo xtask test --all"]
 async fn a_store_that_forbids_deletions_is_a_problem_and_ends_nothing() {
     let cluster = EtcdCluster::builder().members(1).start().await.unwrap();
     let s3 = S3Server::start().await.unwrap();
