@@ -33,7 +33,9 @@ pub(super) enum Advice {
 impl Answer {
     pub(super) fn named_data(&self) -> Option<NamedData> {
         let mut words = words(self.line("data: ")?.split_once("revision ")?.1);
-        Some(NamedData { revision: words.next()?.parse().ok()?, keys: words.next()?.parse().ok()? })
+        // The snapshot of an etcd without any write says 0, but etcd serves it as revision 1.
+        let revision = words.next()?.parse::<u64>().ok()?.max(1);
+        Some(NamedData { revision, keys: words.next()?.parse().ok()? })
     }
 
     /// Returns the hosts in the line with this label, in ascending order.
