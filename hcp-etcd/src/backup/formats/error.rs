@@ -216,7 +216,7 @@ pub enum BackupError {
     )]
     #[non_exhaustive]
     EncryptionRequired,
-    /// The newest data in the store are from after a loss, so there is no default.
+    /// The newest data in the store are from after a loss, so the caller must choose the data.
     #[error("{0}; choose a backup or a moment from before the loss, or accept the loss")]
     DataLost(Box<Loss>),
     /// A restore does not begin, or cannot go on with these arguments.

@@ -219,7 +219,7 @@ impl Target {
         }
     }
 
-    /// Returns `true` if the declared members are no longer those of this client. A discovered client follows by itself.
+    /// Returns `true` if the declared members differ from the members of the client. A discovered client updates its own member list.
     async fn is_rescaled(&self, client: &Client) -> bool {
         !matches!(self, Self::Endpoints(..))
             && Box::pin(self.client())

@@ -34,7 +34,7 @@ pub struct RestoreRequest {
     /// Begins a new restore, although another one is unfinished or has just ended. With `last-good`, it
     /// goes back behind a restore of the last day that has chosen too old data.
     pub anew: bool,
-    /// Goes on although a member has newer data. They stay on its disk.
+    /// Restores even if a member has newer data. The newer data stay on the member's disk.
     pub ignore_survivor: bool,
 }
 

@@ -175,8 +175,8 @@ impl Backups {
     /// roles, voters or alarms have changed. A [`Recorder`](crate::backup::Recorder) stores none of these.
     /// A deletion of half of all keys, a lower revision and a new cluster id cause a backup too.
     ///
-    /// Four extra backups may follow each other, and then one in twelve periods. By default, there
-    /// are no checks. They keep the connections open, and need no further permission.
+    /// The rate limit is a burst of four extra backups, then one backup per twelve periods. The checks
+    /// are off by default. The checks keep the connections open, and need no further permission.
     #[must_use]
     pub fn with_change_checks(mut self, period: Duration) -> Self {
         self.checks = Some(Box::new(ChangeChecks::new(period)));
@@ -241,7 +241,7 @@ impl Backups {
 
     /// Does the same as [`try_run`](Self::try_run), but never gives up. Watch its [`problem`](Self::problem).
     pub async fn run(mut self, stop: CancellationToken) {
-        // Without `may_give_up`, there is no error.
+        // `run_until` returns an error only if `may_give_up` is true.
         let _ = self.run_until(&stop, false).await;
     }
 

@@ -34,7 +34,7 @@ pub(super) async fn check_members(
     answers: &[Answer],
 ) -> Result<(), RestoreRefusal> {
     for (index, (member, id)) in answers.iter().cloned().enumerate() {
-        // Of the members without a higher revision, one stands for all, because a download takes time.
+        // A download is slow, so only the first member and members that may be newer are downloaded.
         let mut copy = None;
         if request.minds_survivors() && (index == 0 || review.may_be_newer(&member)) {
             let copied = download(etcd, store, &member.member, id).await;

@@ -16,7 +16,7 @@ impl Coverage {
     /// used may have later data.
     pub(in crate::backup) fn choose(&self, aim: Aim) -> Result<Option<Head<'_>>, BackupError> {
         let head = self.head(aim);
-        // The person who has imported a file has stated its time.
+        // The time of an imported backup comes from the user.
         let import = self.backups.first().filter(|first| {
             first.imported.is_some()
                 && head.as_ref().ok().and_then(Option::as_ref).is_none_or(|head| {

@@ -83,7 +83,7 @@ pub struct Recording {
     pub revision: u64,
     /// The error since that proof, if there was one.
     pub problem: Option<Arc<BackupError>>,
-    /// The refusal of the store to delete old segments. The recording goes on, but the store grows.
+    /// The refusal of the store to delete old segments. Recording continues, but the store grows.
     pub refused_deletion: Option<Arc<BackupError>>,
 }
 
