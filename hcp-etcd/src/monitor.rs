@@ -155,14 +155,14 @@ impl<A: ClusterApi, C: MemberControl> Monitor<A, C> {
         }
     }
 
-    /// Calls `listener` with each plan whose first step this replica has carried out.
+    /// Calls `listener` with each plan whose first step this replica has carried out. Default: no listener.
     #[must_use]
     pub fn with_listener(mut self, listener: impl Fn(&Plan) + Send + Sync + 'static) -> Self {
         self.listener = Box::new(listener);
         self
     }
 
-    /// Sets the schedule.
+    /// Sets the schedule. [`MonitorConfig`] lists the defaults.
     #[must_use]
     pub fn with_config(mut self, config: MonitorConfig) -> Self {
         self.config = config;
@@ -170,13 +170,14 @@ impl<A: ClusterApi, C: MemberControl> Monitor<A, C> {
     }
 
     /// Sets the limits for diagnoses, such as the number of exits that count as a crash loop.
+    /// Default: the executor's policy, or the defaults of [`DiagnosisPolicy`].
     #[must_use]
     pub fn with_diagnosis_policy(mut self, policy: DiagnosisPolicy) -> Self {
         self.executor = self.executor.with_diagnosis_policy(policy);
         self
     }
 
-    /// Keeps the metrics of this cluster up to date.
+    /// Keeps the metrics of this cluster up to date. By default, there are no metrics.
     #[cfg(feature = "metrics")]
     #[must_use]
     pub fn with_metrics(mut self, metrics: &crate::EtcdMetrics) -> Self {

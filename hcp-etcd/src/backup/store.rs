@@ -83,6 +83,21 @@ const LEFT_OVER: Duration = Duration::from_secs(24 * 60 * 60);
 /// the same name, the backups of both are there. So look at [`Backup::openshift_id`] before you restore one. An etcd
 /// without OpenShift does not have such an id, so give it a unique name.
 ///
+/// ```
+/// use hcp_etcd::backup::{BackupStore, ImportOptions};
+///
+/// # #[tokio::main] async fn main() -> Result<(), Box<dyn std::error::Error>> {
+/// # let temporary = tempfile::tempdir()?;
+/// # let directory = temporary.path();
+/// # let snapshot = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/small.db");
+/// let store = BackupStore::directory(directory)?;
+/// // From a running etcd: `store.take("main", &client)`.
+/// let backup = store.import("main", &snapshot, &ImportOptions::default()).await?;
+/// store.check(&backup).await?;
+/// assert_eq!(store.listing("main").await?.newest()?, Some(&backup));
+/// # Ok(()) }
+/// ```
+///
 /// # Tasks
 ///
 /// | task | use |
@@ -207,7 +222,7 @@ impl BackupStore {
         self
     }
 
-    /// Sets the directory of `etcd` and `etcdutl`, if they are not on `PATH`. Restores and drills need them.
+    /// Sets the directory of `etcd` and `etcdutl`, which restores and drills need. By default, `PATH` is searched.
     #[must_use]
     pub fn with_programs(mut self, directory: impl Into<PathBuf>) -> Self {
         let directory = directory.into();
@@ -217,7 +232,7 @@ impl BackupStore {
     }
 
     /// Names the Kubernetes encryption keys that you have saved elsewhere. A backup that needs another key counts as
-    /// incomplete.
+    /// incomplete. Default: none.
     ///
     /// Two clusters may have different keys of the same name: use a clone of the store for each cluster.
     #[must_use]
@@ -226,7 +241,7 @@ impl BackupStore {
         self
     }
 
-    /// Compresses new snapshots with zstd. `zstd -d` opens the files.
+    /// Compresses new snapshots with zstd. `zstd -d` opens the files. Default: no compression.
     #[cfg(feature = "compression")]
     #[must_use]
     pub const fn with_compression(mut self) -> Self {
@@ -242,6 +257,7 @@ impl BackupStore {
     }
 
     /// Encrypts new snapshots and attachments, so that each of the recipients can read them. `age -d` opens the files.
+    /// Default: no encryption.
     #[cfg(feature = "age")]
     #[must_use]
     pub fn with_recipients(mut self, recipients: Recipients) -> Self {
@@ -250,6 +266,7 @@ impl BackupStore {
     }
 
     /// Encrypts only attachments, so that a snapshot can be restored without a private key. Compression is not affected.
+    /// By default, a store with recipients encrypts snapshots too.
     #[must_use]
     pub const fn with_plain_snapshots(mut self) -> Self {
         self.codec.plain_snapshots = true;
@@ -257,6 +274,7 @@ impl BackupStore {
     }
 
     /// Sets the private keys for reading encrypted backups. Taking, listing, verifying and pruning need none.
+    /// Default: none.
     #[cfg(feature = "age")]
     #[must_use]
     pub fn with_identities(mut self, identities: Identities) -> Self {
@@ -265,6 +283,7 @@ impl BackupStore {
     }
 
     /// Signs new backups. `minisign -V` verifies their manifests, which have the digests of all files.
+    /// Default: no signatures.
     #[cfg(feature = "signatures")]
     #[must_use]
     pub fn with_signing_key(mut self, key: SigningKey) -> Self {
@@ -273,7 +292,7 @@ impl BackupStore {
     }
 
     /// Refuses each backup that none of these keys has signed. To write backups, the store then needs one of their
-    /// [signing keys](Self::with_signing_key).
+    /// [signing keys](Self::with_signing_key). By default, signatures are not checked.
     #[cfg(feature = "signatures")]
     #[must_use]
     pub fn with_trusted_keys(mut self, keys: TrustedKeys) -> Self {

@@ -183,14 +183,14 @@ impl Default for ClientOptions {
 }
 
 impl ClientOptions {
-    /// Uses TLS.
+    /// Uses TLS. Default: no TLS.
     #[must_use]
     pub fn with_tls(mut self, tls: Tls) -> Self {
         self.tls = Some(tls);
         self
     }
 
-    /// Logs in with this user, if the cluster has authentication enabled.
+    /// Logs in with this user, if the cluster has authentication enabled. Default: no login.
     #[must_use]
     pub fn with_user(mut self, name: impl Into<String>, password: impl Into<Secret>) -> Self {
         self.user = Some((name.into(), password.into()));
@@ -220,13 +220,14 @@ impl ClientOptions {
     }
 
     /// Sets the time limit for all answers of one member to a probe.
+    /// Default: 2 s. Raise the limit on a slow network, where healthy members would count as silent.
     #[must_use]
     pub const fn with_timeout(mut self, timeout: Duration) -> Self {
         self.timeout = timeout;
         self
     }
 
-    /// Sets the time limit for the hash of a member's store. A large store gets more time.
+    /// Sets the time limit for the hash of a member's store. A large store gets more time. Default: 60 s.
     #[must_use]
     pub const fn with_hash_timeout(mut self, timeout: Duration) -> Self {
         self.hash_timeout = timeout;
@@ -234,6 +235,7 @@ impl ClientOptions {
     }
 
     /// Sets the time limit for a change of the cluster. Freeing space in a large database gets more time.
+    /// Default: 10 s. Stay above etcd's own timeout of about 7 s, so that etcd can report the result.
     #[must_use]
     pub const fn with_change_timeout(mut self, timeout: Duration) -> Self {
         self.change_timeout = timeout;
@@ -241,6 +243,7 @@ impl ClientOptions {
     }
 
     /// Sets the longest pause between two parts of a snapshot. The whole snapshot has no time limit.
+    /// Default: 30 s.
     #[must_use]
     pub const fn with_idle_timeout(mut self, timeout: Duration) -> Self {
         self.idle_timeout = timeout;
@@ -287,7 +290,7 @@ impl Client {
         }
     }
 
-    /// Uses `clock` for the times of observations.
+    /// Uses `clock` for the times of observations. Default: [`SystemClock`].
     #[must_use]
     pub fn with_clock(self, clock: Arc<dyn Clock>) -> Self {
         self.rebuilt(self.inner.topology.clone(), clock)
@@ -295,6 +298,7 @@ impl Client {
 
     /// Sets the name of the cluster in logs, and in the label `hosted_cluster` of all metrics.
     /// Give a discovered cluster its name in the store, because its id changes with a restore.
+    /// Default: the name of the topology, which is `etcd/` and the cluster id after a discovery.
     #[must_use]
     pub fn with_name(self, name: &str) -> Self {
         self.rebuilt(self.inner.topology.clone().with_name(name), Arc::clone(&self.inner.clock))
@@ -334,6 +338,18 @@ impl Client {
     ///
     /// One look cannot show that a cluster has lost data that it had before. A
     /// [`Monitor`](crate::Monitor) remembers that.
+    ///
+    /// ```no_run
+    /// use hcp_etcd::{Client, ClientOptions, ClusterState};
+    ///
+    /// # async fn example() -> Result<(), Box<dyn std::error::Error>> {
+    /// let client = Client::discover(["10.0.0.10:2379"], ClientOptions::default()).await?;
+    /// let diagnosis = client.diagnose().await;
+    /// if diagnosis.cluster != ClusterState::Healthy {
+    ///     eprintln!("{diagnosis}"); // each member, with the evidence for its state
+    /// }
+    /// # Ok(()) }
+    /// ```
     pub async fn diagnose(&self) -> Diagnosis {
         // Boxed, because the future is large.
         let observation = Box::pin(self.observe(Depth::Everyone)).await;

@@ -36,6 +36,15 @@ const RENEW_EVERY: Duration = Duration::from_secs(5 * 60);
 const API_PATIENCE: Duration = Duration::from_secs(30);
 
 /// The etcd of one hosted cluster, or of [another `StatefulSet`](Self::of_stateful_set).
+///
+/// ```no_run
+/// use hcp_etcd::kube::HostedEtcd;
+///
+/// # async fn example(management: kube::Client) -> Result<(), Box<dyn std::error::Error>> {
+/// let etcd = HostedEtcd::of_namespace(&management, "clusters-prod").await?;
+/// println!("{}", etcd.client()?.diagnose().await);
+/// # Ok(()) }
+/// ```
 #[derive(Clone)]
 pub struct HostedEtcd {
     pub(super) kube: KubeClient,

@@ -24,6 +24,44 @@ use super::proof::{Contained, Replaceable};
 /// it.
 ///
 /// Only [`delete`](Self::delete) deletes data. Every method must work again after an earlier call was interrupted.
+///
+/// ```no_run
+/// use hcp_etcd::MemberName;
+/// use hcp_etcd::health::ProcessObservation;
+/// use hcp_etcd::recovery::{ControlAction, ControlError, MemberControl, Replaceable};
+///
+/// /// Your own calls to systemd, or to another supervisor.
+/// trait Units: Send + Sync {
+///     fn show(&self, member: &MemberName) -> Result<ProcessObservation, ControlError>;
+///     fn restart(&self, member: &MemberName) -> Result<(), ControlError>;
+///     fn stop_and_rename_data(&self, member: &MemberName) -> Result<(), ControlError>;
+///     fn join(&self, member: &MemberName, peers: &[(MemberName, String)]) -> Result<(), ControlError>;
+/// }
+///
+/// struct Supervisor<U>(U);
+///
+/// impl<U: Units> MemberControl for Supervisor<U> {
+///     async fn inspect(&self, member: &MemberName) -> Result<ProcessObservation, ControlError> {
+///         self.0.show(member)
+///     }
+///
+///     async fn restart(&self, member: &MemberName, seen: &ProcessObservation) -> Result<(), ControlError> {
+///         if self.0.show(member)?.process_id != seen.process_id {
+///             return Err(ControlError::stale(ControlAction::Restart, member.clone(), "another process runs"));
+///         }
+///         self.0.restart(member)
+///     }
+///
+///     async fn start_fresh(&self, proof: &Replaceable, peers: &[(MemberName, String)]) -> Result<(), ControlError> {
+///         let member = proof.member();
+///         if proof.data_id() != Some(self.0.show(member)?.data_id.as_str()) {
+///             return Err(ControlError::stale(ControlAction::StartFresh, member.clone(), "the data have changed"));
+///         }
+///         self.0.stop_and_rename_data(member)?;
+///         self.0.join(member, peers)
+///     }
+/// }
+/// ```
 pub trait MemberControl: Send + Sync {
     /// Returns the state of the member's process and data, and changes nothing.
     fn inspect(

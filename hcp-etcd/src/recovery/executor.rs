@@ -131,7 +131,7 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
         }
     }
 
-    /// Sets the waiting times and limits.
+    /// Sets the waiting times and limits. [`RecoveryPolicy`] lists the defaults.
     #[must_use]
     pub fn with_policy(mut self, policy: RecoveryPolicy) -> Self {
         self.policy = policy;
@@ -139,6 +139,7 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
     }
 
     /// Sets the limits for diagnoses, such as the number of exits that count as a crash loop.
+    /// [`DiagnosisPolicy`] lists the defaults.
     #[must_use]
     pub fn with_diagnosis_policy(mut self, policy: DiagnosisPolicy) -> Self {
         self.diagnosis_policy = policy;
@@ -160,14 +161,14 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
         self
     }
 
-    /// Sets the source of the time.
+    /// Sets the source of the time. Default: [`SystemClock`].
     #[must_use]
     pub fn with_clock(mut self, clock: Arc<dyn Clock>) -> Self {
         self.clock = clock;
         self
     }
 
-    /// Keeps the logbook in another place than the executor's directory. All replicas of a host must use the same
+    /// Sets the place of the logbook, by default the executor's directory. All replicas of a host must use the same
     /// place.
     #[must_use]
     pub fn with_logbook(mut self, store: Arc<dyn LogbookStore>) -> Self {
@@ -176,7 +177,7 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
     }
 
     /// Limits the number of clusters that replace members at the same time. The executors of all clusters must share
-    /// `replacements`, and each of them needs a permit before it begins to replace a member.
+    /// `replacements`, and each of them needs a permit before it begins to replace a member. Default: no limit.
     ///
     /// A cluster returns its permit when its members serve again, or when only a person can help.
     #[must_use]

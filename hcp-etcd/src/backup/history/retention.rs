@@ -31,15 +31,15 @@ const DAY: i64 = 24 * HOUR;
 #[serde(default, deny_unknown_fields)]
 pub struct Retention {
     /// The number of newest backups, whenever they were taken. An
-    /// [extra backup](crate::backup::Backups::with_attachment_version) displaces no scheduled one.
+    /// [extra backup](crate::backup::Backups::with_attachment_version) displaces no scheduled one. Default: 3.
     pub last: usize,
-    /// The number of hours for which one backup is kept.
+    /// The number of hours for which one backup is kept. Default: 24.
     pub hourly: usize,
-    /// The number of days for which one backup is kept.
+    /// The number of days for which one backup is kept. Default: 7.
     pub daily: usize,
-    /// The number of weeks for which one backup is kept.
+    /// The number of weeks for which one backup is kept. Default: 4.
     pub weekly: usize,
-    /// The number of months for which one backup is kept.
+    /// The number of months for which one backup is kept. Default: 6.
     pub monthly: usize,
 }
 

@@ -13,6 +13,7 @@ const EXPLANATION: &str = "While this file exists, hcp writes only encrypted dat
 impl BackupStore {
     /// Forbids plain snapshots and segments, also for other programs. The next write creates the
     /// file `hcp.require-encryption` in the store; delete that file to allow them again.
+    /// By default, only a store with that file requires encryption.
     #[must_use]
     pub const fn with_required_encryption(mut self) -> Self {
         self.requires_encryption = true;

@@ -119,21 +119,21 @@ impl Protector {
         }
     }
 
-    /// Sets the times at which backups are taken.
+    /// Sets the times at which backups are taken. Default: every hour.
     #[must_use]
     pub const fn with_schedule(mut self, schedule: Schedule) -> Self {
         self.schedule = schedule;
         self
     }
 
-    /// Sets the rules for keeping backups.
+    /// Sets the rules for keeping backups. [`Retention`] lists the defaults.
     #[must_use]
     pub const fn with_retention(mut self, retention: Retention) -> Self {
         self.retention = retention;
         self
     }
 
-    /// Sets the time between two segments, and the time for which each moment stays.
+    /// Sets the time between two segments, and the time for which each moment stays. Defaults: 5 s, and one day.
     #[must_use]
     pub fn with_recording(mut self, period: Duration, keep: Duration) -> Self {
         (self.period, self.keep) = (super::continuous::usable_period(period), keep);
@@ -141,13 +141,14 @@ impl Protector {
     }
 
     /// Sets the times of drills. `None` turns them off; they need `etcd`, `etcdutl`, and the private key of an encrypted store.
+    /// Default: once a day.
     #[must_use]
     pub const fn with_drills(mut self, schedule: Option<Schedule>) -> Self {
         self.drills = schedule;
         self
     }
 
-    /// Serves `/metrics`, `/readyz` and `/livez` without TLS.
+    /// Serves `/metrics`, `/readyz` and `/livez` without TLS. By default, no port is opened.
     #[must_use]
     pub fn with_listener(mut self, listener: TcpListener) -> Self {
         self.listener = Some(listener);

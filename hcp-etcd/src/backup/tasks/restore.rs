@@ -32,9 +32,9 @@ pub struct RestoreRequest {
     /// The data. Default: the newest in the store.
     pub data: DataChoice,
     /// Begins a new restore, although another one is unfinished or has just ended. With `last-good`, it
-    /// goes back behind a restore of the last day that has chosen too old data.
+    /// goes back behind a restore of the last day that has chosen too old data. Default: `false`.
     pub anew: bool,
-    /// Restores even if a member has newer data. The newer data stay on the member's disk.
+    /// Restores even if a member has newer data. The newer data stay on the member's disk. Default: `false`.
     pub ignore_survivor: bool,
 }
 
@@ -59,7 +59,7 @@ impl RestoreRequest {
         }
     }
 
-    /// Sets the data.
+    /// Sets the data. Default: the newest in the store.
     #[must_use]
     pub fn with_data(mut self, data: DataChoice) -> Self {
         self.data = data;

@@ -124,14 +124,14 @@ impl Backups {
         }
     }
 
-    /// Sets the times at which backups are taken.
+    /// Sets the times at which backups are taken. Default: every hour.
     #[must_use]
     pub const fn with_schedule(mut self, schedule: Schedule) -> Self {
         self.schedule = schedule;
         self
     }
 
-    /// Sets the rules for keeping backups.
+    /// Sets the rules for keeping backups. [`Retention`] lists the defaults.
     #[must_use]
     pub fn with_retention(mut self, retention: Retention) -> Self {
         self.retention = retention;
@@ -139,6 +139,7 @@ impl Backups {
     }
 
     /// Calls `attach` before each backup, and stores its result beside the snapshot. The store needs recipients.
+    /// Default: no attachment.
     ///
     /// If `attach` fails, or takes more than five minutes, the snapshot is stored alone, and [`problem`](Self::problem) has
     /// [`BackupError::Attachment`]. It is then called every five minutes, and its first success leads to another backup.
@@ -152,7 +153,7 @@ impl Backups {
     }
 
     /// Takes an extra backup soon after the content of the attachment has changed, but at most one
-    /// in each `period`, which is at least a minute.
+    /// in each `period`, which is at least a minute. By default, a change waits for the next backup.
     ///
     /// `version` must be cheap, and return another text after each such change, or `None` if it
     /// does not know. The manifest keeps that text unencrypted, so a restart misses no change.
@@ -193,13 +194,14 @@ impl Backups {
     }
 
     /// Holds a permit while it talks to etcd. Share the permits between many clusters, so that they do not all connect at the full hour.
+    /// By default, no cluster waits for another.
     #[must_use]
     pub fn with_permits(mut self, permits: Arc<Semaphore>) -> Self {
         self.permits = permits;
         self
     }
 
-    /// Calls `listener` with each expired backup that this replica has deleted.
+    /// Calls `listener` with each expired backup that this replica has deleted. Default: no listener.
     #[must_use]
     pub fn with_deletion_listener(
         mut self,
@@ -209,7 +211,7 @@ impl Backups {
         self
     }
 
-    /// Keeps the metrics of this cluster's backups up to date.
+    /// Keeps the metrics of this cluster's backups up to date. By default, there are no metrics.
     #[cfg(feature = "metrics")]
     #[must_use]
     pub fn with_metrics(mut self, metrics: &crate::EtcdMetrics) -> Self {

@@ -140,6 +140,7 @@ impl Recorder {
     }
 
     /// Sets the time between two segments, which is at least 100 ms. A disaster loses this, and the time of one upload.
+    /// Default: 5 s.
     #[must_use]
     pub fn with_period(mut self, period: Duration) -> Self {
         self.period = usable_period(period);
@@ -154,7 +155,7 @@ impl Recorder {
         self
     }
 
-    /// Sets the time for which each moment stays. It also needs a backup from before it.
+    /// Sets the time for which each moment stays. It also needs a backup from before it. Default: one day.
     #[must_use]
     pub const fn keeping(mut self, time: Duration) -> Self {
         self.keep = time;
@@ -162,14 +163,14 @@ impl Recorder {
     }
 
     /// Takes a backup whenever the newest one is older than the [time to keep](Self::keeping). Without
-    /// [`Backups`](crate::backup::Backups) beside the recorder, no segment would ever expire.
+    /// [`Backups`](crate::backup::Backups) beside the recorder, no segment would ever expire. Default: off.
     #[must_use]
     pub const fn with_renewed_base(mut self) -> Self {
         self.renews_base = true;
         self
     }
 
-    /// Keeps the metric of this cluster's recovery point up to date.
+    /// Keeps the metric of this cluster's recovery point up to date. By default, there are no metrics.
     #[cfg(feature = "metrics")]
     #[must_use]
     pub fn with_metrics(mut self, metrics: &crate::EtcdMetrics) -> Self {

@@ -27,16 +27,17 @@ pub struct HostOptions {
     pub member: MemberName,
     /// Its data directory (`etcd --data-dir`).
     pub data_dir: PathBuf,
-    /// All members with their peer URLs. If it is empty, they are those in the backup.
+    /// All members with their peer URLs. If it is empty, they are those in the backup. Default: empty.
     pub members: Vec<(MemberName, EtcdUrl)>,
-    /// The user id and the group id with which etcd runs. `None` takes those of the old data.
+    /// The user id and the group id with which etcd runs. `None` takes those of the old data. Default: `None`.
     pub owner: Option<(u32, u32)>,
     /// The [`run`](crate::backup::HostRestored::run) of the first host. It is only needed if the hosts share no
-    /// store that they can write.
+    /// store that they can write. Default: `None`.
     pub run: Option<String>,
     /// The directory of the write-ahead log (`etcd --wal-dir`). Default: the log is in the data directory.
     pub wal_dir: Option<PathBuf>,
     /// Allows a minority of the old members. Set this only if the other members can never start again.
+    /// Default: `false`.
     pub others_are_gone: bool,
 }
 
