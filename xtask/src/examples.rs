@@ -17,6 +17,11 @@ const DEMO: &[Example] = &[("demo", &[])];
 
 /// The other examples of CI.
 const SHORT: &[Example] = &[
+    ("skew", &[]),
+    ("plan", &[]),
+    ("filter", &[]),
+    ("layer", &[]),
+    ("diagnose", &[]),
     ("decide", &["hcp-etcd/tests/data/one-member-lost.json"]),
     ("repair_processes", &[]),
     ("snapshot_inspect", &[]),
@@ -52,7 +57,7 @@ const LONG: &[Example] = &[
 ];
 
 /// The examples that need a server or a program of the reader. Clippy checks them, and tests make their calls.
-const WITHOUT_SAMPLE: &[&str] = &["any_etcd", "days"];
+const WITHOUT_SAMPLE: &[&str] = &["any_etcd", "days", "discover", "protect", "roll"];
 
 /// Returns the examples of a run.
 fn of(extent: Extent) -> Vec<Example> {

@@ -114,10 +114,7 @@ pub(crate) fn filter_protobuf<'a>(rules: &'a Rules, payload: &'a [u8]) -> Pass<'
 pub(crate) fn rewriting(workload: &Workload) -> Workload {
     let mut workload = workload.clone();
     workload.name = "labeldrop and replace, every series of kube-apiserver";
-    workload.rules = String::from(
-        "- {action: labeldrop, regex: component|dry_run}\n\
-         - {source_labels: [group, resource], separator: /, target_label: api}\n",
-    );
+    workload.rules = include_str!("../../../rules/rewrite-labels.yaml").into();
     workload
 }
 

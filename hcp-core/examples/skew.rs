@@ -1,0 +1,45 @@
+//! Checks whether nodes may run under a control plane. Give two versions, or none for a sample.
+//!
+//! `cargo run -p hcp-core --example skew -- 4.17.3 v1.29.5`
+#![expect(clippy::print_stdout, reason = "an example prints")]
+
+// ANCHOR: check
+use std::error::Error;
+use std::io::Write;
+
+use hcp_core::version::check_skew;
+
+fn check(control_plane: &str, nodes: &str, out: &mut impl Write) -> Result<bool, Box<dyn Error>> {
+    let report = check_skew(control_plane, nodes);
+    let verdict = if report.is_allowed() { "allowed" } else { "refused" };
+    writeln!(out, "control plane {control_plane}, nodes {nodes}: {verdict}")?;
+    for finding in &report.findings {
+        writeln!(out, "  {finding}")?;
+    }
+    Ok(report.is_allowed())
+}
+// ANCHOR_END: check
+
+pub(crate) fn sample(out: &mut impl Write) -> Result<(), Box<dyn Error>> {
+    for nodes in ["v1.29.5+k3s1", "4.13.9", "4.18.1"] {
+        check("4.17.3", nodes, out)?;
+    }
+    Ok(())
+}
+
+const USAGE: &str = "usage: skew [CONTROL_PLANE NODES], with versions or release images";
+
+fn main() -> Result<(), Box<dyn Error>> {
+    let arguments: Vec<_> = std::env::args().skip(1).collect();
+    match arguments.as_slice() {
+        [flag] if flag == "--help" => println!("{USAGE}"),
+        [] => sample(&mut std::io::stdout())?,
+        [control_plane, nodes] => {
+            if !check(control_plane, nodes, &mut std::io::stdout())? {
+                std::process::exit(1);
+            }
+        }
+        _ => return Err(USAGE.into()),
+    }
+    Ok(())
+}
