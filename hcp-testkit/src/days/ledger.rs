@@ -134,6 +134,17 @@ impl Ledger {
         })
     }
 
+    /// Moves on over the users that were added between the time of a backup and its snapshot.
+    pub(super) fn with_users(&self, state: StateId, users: usize) -> StateId {
+        let fits = |id: &StateId| {
+            let contents = &self[*id].contents;
+            contents.revision == self[state].contents.revision
+                && contents.users.len() == users
+                && self.descends(*id, state)
+        };
+        (state..self.states.len()).find(fits).unwrap_or(state)
+    }
+
     /// Returns the newest state whose contents fit.
     pub(super) fn find(&self, fits: impl Fn(&Contents) -> bool) -> Option<StateId> {
         self.states.iter().rposition(|state| fits(&state.contents))

@@ -144,6 +144,6 @@ impl World for RealWorld {
     }
 
     fn inventory(&mut self) -> WorldResult<Inventory> {
-        self.program.store.inventory()
+        self.program.store.inventory(self.members.checksum())
     }
 }

@@ -1,7 +1,8 @@
 //! The ordinary events: the application, the cron jobs and the protector.
 
-use jiff::{SignedDuration, Timestamp};
+use jiff::SignedDuration;
 
+use super::judge::Judge;
 use super::play::{Play, Played};
 use super::{
     Answer, BIRTH_KEY, Change, Command, Event, FaultKind, Key, LEASED_KEYS, Pause, Readiness, World,
@@ -151,7 +152,7 @@ impl<W: World> Play<'_, W> {
     pub(super) fn add_user(&mut self) -> Played {
         let sent = self.world.now();
         self.change(&Change::AddUser(self.judge.ledger.fresh_number()))?;
-        self.wait_for_backup(sent)
+        self.wait_for_backup(|judge| judge.holdings.has_last_user(sent, &judge.ledger))
     }
 
     pub(super) fn change_members(&mut self) -> Played {
@@ -169,13 +170,13 @@ impl<W: World> Play<'_, W> {
             // The manual asks for this command.
             self.run_job(&Command::Accept)?;
         }
-        self.wait_for_backup(sent)
+        self.wait_for_backup(|judge| judge.holdings.has_last_voters(sent))
     }
 
     /// No segment has users or members, so the protector must take a backup.
-    fn wait_for_backup(&mut self, since: Timestamp) -> Played {
+    fn wait_for_backup(&mut self, has_change: impl Fn(&Judge) -> bool) -> Played {
         self.wait_for(FaultKind::NoProtection, "a backup with the change", |play, _| {
-            Ok(!play.is_protected || play.judge.holdings.last_taken() >= Some(since))
+            Ok(!play.is_protected || has_change(&play.judge))
         })
     }
 

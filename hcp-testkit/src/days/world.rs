@@ -192,6 +192,10 @@ pub struct StoredBackup {
     pub time: Option<Timestamp>,
     /// The revision.
     pub revision: u64,
+    /// The number of users, if the manifest tells.
+    pub users: Option<usize>,
+    /// `true` if the manifest is known to have the present voters.
+    pub has_present_voters: bool,
 }
 
 /// A file with recorded changes.

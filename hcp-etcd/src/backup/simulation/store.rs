@@ -207,6 +207,8 @@ impl Store {
             id: backup.id().to_owned(),
             time: backup.imported.is_none().then_some(backup.time),
             revision: backup.revision,
+            users: None,
+            has_present_voters: false,
         });
         let segments = self.segments.iter().map(|Segment { file, .. }| StoredSegment {
             time: file.until,

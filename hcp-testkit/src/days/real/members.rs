@@ -73,6 +73,14 @@ impl Members {
         members.collect::<Vec<_>>().join(",")
     }
 
+    /// Returns the checksum that a manifest has for the present voters.
+    pub(super) fn checksum(&self) -> u32 {
+        let mut lines: Vec<_> =
+            self.cluster.iter().map(|host| self.initial_cluster(&[*host]) + "\n").collect();
+        lines.sort();
+        crc32c::crc32c(lines.concat().as_bytes())
+    }
+
     fn home(&self, host: Host) -> PathBuf {
         self.directory.join(format!("m{host}"))
     }

@@ -30,6 +30,8 @@ struct Manifest {
     time: Timestamp,
     revision: u64,
     imported: Option<IgnoredAny>,
+    #[serde(default)]
+    source: serde_json::Value,
 }
 
 impl Store {
@@ -55,10 +57,11 @@ impl Store {
             .env("AWS_CA_BUNDLE", server.ca());
     }
 
-    pub(super) fn inventory(&self) -> WorldResult<Inventory> {
+    /// `voters` is the checksum of the present voters.
+    pub(super) fn inventory(&self, voters: u32) -> WorldResult<Inventory> {
         for _ in 0..ATTEMPTS {
             let files = files_below(&self.files)?;
-            let inventory = self.read(&files);
+            let inventory = self.read(&files, voters);
             if files == files_below(&self.files)? {
                 return inventory;
             }
@@ -66,7 +69,7 @@ impl Store {
         Err("the files of the store keep changing".into())
     }
 
-    fn read(&self, files: &[PathBuf]) -> WorldResult<Inventory> {
+    fn read(&self, files: &[PathBuf], voters: u32) -> WorldResult<Inventory> {
         let mut inventory = Inventory::default();
         for path in files {
             let name = path.file_name().unwrap_or_default().to_string_lossy();
@@ -84,10 +87,15 @@ impl Store {
                 let manifest: Manifest = serde_json::from_slice(&fs::read(path)?)
                     .map_err(|error| format!("{name}: {error}"))?;
                 let has_snapshot = files.contains(&path.with_file_name(&manifest.file));
+                let settings = &manifest.source["settings"];
+                // This revision begins at 1, and only a new user raises it during a day.
+                let users = settings["auth"]["revision"].as_u64().and_then(|it| it.checked_sub(1));
                 inventory.backups.extend(has_snapshot.then(|| StoredBackup {
                     id: manifest.file.split(".db").next().unwrap_or_default().to_owned(),
                     time: manifest.imported.is_none().then_some(manifest.time),
                     revision: manifest.revision,
+                    users: users.and_then(|users| users.try_into().ok()),
+                    has_present_voters: settings["members"] == voters,
                 }));
             }
         }
