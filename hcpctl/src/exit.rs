@@ -8,10 +8,11 @@ use anyhow::Error;
 use hcp::NextAction;
 use hcp::core::Severity;
 use hcp::core::pause::PauseError;
+use hcp::etcd::backup::BackupError;
 use hcp::runbooks::{RunbookError, Stopped};
 
 use crate::colour::coloured;
-use crate::hints::{of_plain_restore, with_hints};
+use crate::hints::{backup_error, of_plain_restore, with_hints};
 
 pub(crate) const HELP: &str = "Exit codes: 0 done, 1 refused or needs attention, 2 wrong usage, \
                                3 failed or could not check, 130 interrupted";
@@ -72,11 +73,11 @@ pub(crate) fn causes(error: &(dyn std::error::Error + 'static)) -> Vec<String> {
     texts
 }
 
-/// Prints an error with its causes, and returns its code.
-pub(crate) fn report(error: &Error) -> Exit {
+/// Prints an error with its causes, and returns its code. The hints name this cluster.
+pub(crate) fn report(error: &Error, cluster: &str) -> Exit {
     let text = format!("error: {}", causes(&**error).join("\n  because "));
     let mut text = with_hints(text, &NextAction::of_error(&**error));
-    let refusal = of_plain_restore(error);
+    let refusal = of_plain_restore(error, cluster);
     text.extend(
         refusal.iter().flat_map(|hints| hints.iter()).flat_map(|hint| ["\n  hint: ", hint]),
     );
@@ -88,7 +89,7 @@ pub(crate) fn report(error: &Error) -> Exit {
     if let Some(Ended(exit, _)) = error.downcast_ref() {
         return *exit;
     }
-    if refusal.is_some() {
+    if matches!(backup_error(error), Some(BackupError::DataLost(_) | BackupError::Refused(_))) {
         return Exit::Refused;
     }
     // As for the commands that read a backup.

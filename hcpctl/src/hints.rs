@@ -19,17 +19,23 @@ pub(crate) fn with_hints(message: impl fmt::Display, actions: &[NextAction]) -> 
     })
 }
 
+pub(crate) fn backup_error(error: &anyhow::Error) -> Option<&BackupError> {
+    match error.downcast_ref() {
+        Some(SetRestoreError::Backup(inner)) => Some(inner),
+        _ => error.downcast_ref(),
+    }
+}
+
 /// Returns the flags that answer a refusal of `hcp-etcd`, or `None` for any other error.
-pub(crate) fn of_plain_restore(error: &anyhow::Error) -> Option<Vec<String>> {
-    let error = match error.downcast_ref() {
-        Some(SetRestoreError::Backup(inner)) => inner,
-        _ => error.downcast_ref()?,
-    };
-    let hints: &[&str] = match error {
-        BackupError::DataLost(_) => &[
-            "to use the newest data from before the loss, add --at last-good",
-            "to keep the present data instead, run `hcpctl backup accept NAME`",
-        ],
+pub(crate) fn of_plain_restore(error: &anyhow::Error, cluster: &str) -> Option<Vec<String>> {
+    let accept = format!(
+        "to keep the present data instead, run `hcpctl backup accept {}`",
+        Printable::new(cluster)
+    );
+    let hints: &[&str] = match backup_error(error)? {
+        BackupError::DataLost(_) => {
+            &["to use the newest data from before the loss, add --at last-good", &accept]
+        }
         BackupError::Restore(RestoreError::Minority { .. }) => {
             &["if the other members can never start again, add --others-are-gone"]
         }

@@ -128,9 +128,19 @@ enum Command {
 }
 
 fn main() -> ExitCode {
-    let cli = Cli::from_arg_matches(&command_line().get_matches());
+    let matches = command_line().get_matches();
+    let cli = Cli::from_arg_matches(&matches);
     let cli = cli.unwrap_or_else(|error| error.format(&mut command_line()).exit());
-    start(cli).unwrap_or_else(|error| exit::report(&error)).into()
+    start(cli).unwrap_or_else(|error| exit::report(&error, named_cluster(&matches))).into()
+}
+
+/// Returns the cluster on the command line, or a placeholder.
+fn named_cluster(matches: &clap::ArgMatches) -> &str {
+    let value = |id| matches.try_get_raw(id).ok()??.next()?.to_str();
+    match matches.subcommand() {
+        Some((_, inner)) => named_cluster(inner),
+        None => value("cluster").or_else(|| value("name")).unwrap_or("NAME"),
+    }
 }
 
 fn command_line() -> clap::Command {

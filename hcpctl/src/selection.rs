@@ -85,7 +85,10 @@ impl Selected {
                 Err(error) => {
                     let message = json!(exit::causes(&*error).join(": "));
                     (
-                        exit::report(&error.context(format!("the command has failed for {id}"))),
+                        exit::report(
+                            &error.context(format!("the command has failed for {id}")),
+                            &id.to_string(),
+                        ),
                         "error",
                         message,
                     )

@@ -31,8 +31,17 @@ async fn no_default_chooses_a_backup_from_after_a_loss() {
     for line in ["list main", "verify main"] {
         assert!(hosts.run(&format!("backup {line}"), 0).contains(LOST), "{line}");
     }
-    for line in ["drill main", "get main", "export main newest.db"] {
-        assert!(hosts.run(&format!("backup {line}"), 1).contains(good), "{line}");
+    for line in [
+        "backup drill main",
+        "backup get main",
+        "backup export main newest.db",
+        super::histories::RESTORE,
+    ] {
+        let refusal = hosts.run(line, 1);
+        assert!(
+            refusal.contains(good) && refusal.contains("`hcpctl backup accept main`"),
+            "{line}"
+        );
     }
     let hint = hosts.run("backup drill main", 1);
     let drill = hosts.run(&format!("backup drill main {}", printed(&hint, "the loss, add ")), 0);

@@ -50,7 +50,7 @@ async fn a_log_in_its_own_directory_is_replaced() {
         etcd.delete("key/0000", None).await.unwrap();
         etcd.defragment().await.unwrap();
         hosts.stop_all();
-        let refusal = hosts.run(&dry_run(&backup), 1);
+        let refusal = hosts.run(&dry_run(&backup), 3);
         let flag = printed(&refusal, "of the log, add ").replace("DIRECTORY", "logs/wal");
         assert!(hosts.run(&format!("{RESTORE} {backup} {flag}"), 0).contains("logs/wal/old-"));
         hosts.start(0, 1, "--wal-dir=logs/wal");
@@ -67,8 +67,8 @@ async fn one_remaining_host_is_restored_under_its_name() {
     host.take();
     host.stop().await;
     let alone = format!("--initial-cluster m0={}", host.hosts.peer_url(0));
-    let refusal = host.hosts.run(&dry_run(&alone), 1);
-    host.restore(&alone, 1);
+    let refusal = host.hosts.run(&dry_run(&alone), 3);
+    host.restore(&alone, 3);
     assert!(!host.hosts.path("store/main/000001.restore").exists());
     host.restore(&format!("{alone} {}", printed(&refusal, "start again, add ")), 0);
     assert_eq!(host.start().await, 3);
@@ -94,4 +94,20 @@ async fn the_plan_names_a_learner_and_an_alarm() {
     host.wipe();
     let plan = host.hosts.run(&dry_run(""), 0);
     assert!(plan.contains("m1 is a learner") && plan.contains("have an alarm"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_named_run_is_over_when_etcd_has_used_its_data() {
+    let mut host = Host::with_keys(3).await;
+    let backup = format!("--backup {}", id_in(&host.take()));
+    host.wipe();
+    let named = format!("{backup} --run {}", printed(&host.restore(&backup, 0), "in the run "));
+    assert!(host.restore(&named, 0).contains("was already restored"));
+    host.start().await;
+    put(&mut host.etcd, 3..5).await;
+    host.stop().await;
+    let refusal = host.restore(&named, 1);
+    assert!(refusal.contains("is over") && refusal.contains("leave out --run"));
+    host.restore(&backup, 0);
+    assert_eq!(host.start().await, 3);
 }
