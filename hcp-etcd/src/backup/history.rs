@@ -8,9 +8,12 @@
 //! | On which branch is a new backup, and a stored backup? | `placement`, `links` |
 //! | What do `latest` and `last-good` mean? | `head` |
 //! | Has this member or import newer data? | `survivor` |
+//! | Are the data back that only a monitor has missed? | `comeback` |
 //! | What may be deleted? | `retention`, `expiry` |
 
 pub(super) mod census;
+#[cfg(feature = "metrics")]
+pub(super) mod comeback;
 pub(super) mod coverage;
 mod deletions;
 mod expiry;

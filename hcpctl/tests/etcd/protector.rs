@@ -163,6 +163,7 @@ async fn a_late_volume_ends_the_loss_without_a_person() {
         // Both the monitor and the store know of the loss.
         let series = r#"reason="etcd-down",severity="critical"} 2"#;
         protect.wait_for("/metrics", |text| text.contains(series)).await;
+        assert_eq!(protect.get("/readyz").matches("etcd-down").count(), 1);
         hosts.stop_all();
         hosts.wipe(0);
         fs::rename(hosts.path("late"), hosts.path("m0")).unwrap();
@@ -170,4 +171,44 @@ async fn a_late_volume_ends_the_loss_without_a_person() {
         protect.has_no_problem().await;
         assert_eq!(backups(&hosts).await[0].open_loss(), None);
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_late_volume_ends_a_loss_that_no_backup_has_seen() {
+    let mut hosts = Hosts::new();
+    let mut etcd = hosts.start_all(1).await;
+    put(&mut etcd, 0..20).await;
+    let protect = protect(&mut hosts, "--period 500ms").await;
+    put(&mut etcd, 20..25).await;
+    protect.caught_up().await;
+    protect.has_no_problem().await;
+    hosts.stop_all();
+    protect.wait_for("/readyz", |text| text.contains("etcd-down\nrecording-behind")).await;
+    fs::rename(hosts.path("store"), hosts.path("unmounted")).unwrap();
+    fs::write(hosts.path("store"), "").unwrap();
+    fs::rename(hosts.path("m0"), hosts.path("late")).unwrap();
+    hosts.wipe(0);
+    hosts.start_all(1).await;
+    protect.wait_for("/metrics", |text| text.contains(r#"state="history-lost"} 1"#)).await;
+    hosts.stop_all();
+    hosts.wipe(0);
+    fs::rename(hosts.path("late"), hosts.path("m0")).unwrap();
+    fs::remove_file(hosts.path("store")).unwrap();
+    fs::rename(hosts.path("unmounted"), hosts.path("store")).unwrap();
+    hosts.start_all(1).await;
+    protect.has_no_problem().await;
+    assert!(backups(&hosts).await.iter().all(|backup| backup.keys >= 20));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_hint_after_a_forced_new_cluster_resumes_the_backups() {
+    let mut hosts = Hosts::new();
+    put(&mut hosts.start_all(3).await, 0..3).await;
+    let protect = protect(&mut hosts, "--period 200ms").await;
+    hosts.stop_all();
+    hosts.start(0, 3, "--force-new-cluster");
+    let has_hint = async || protect.log().contains("`hcpctl backup accept` for").then_some(());
+    assert!(eventually("the hint", PATIENCE, has_hint).await.is_ok(), "{}", protect.log());
+    backed_up(&hosts, "one member", async { hosts.run("backup accept main --yes", 0) }).await;
+    protect.has_no_problem().await;
 }

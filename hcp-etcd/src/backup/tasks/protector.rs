@@ -1,6 +1,7 @@
 //! [`Protector`]: watches, backs up, records and drills one etcd for as long as it runs.
 
 mod acceptance;
+mod comeback;
 mod endpoint;
 mod guard;
 mod metrics;

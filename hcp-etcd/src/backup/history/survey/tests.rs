@@ -93,3 +93,18 @@ async fn the_frozen_samples_and_marks_keep_their_meaning() {
     assert_eq!(good.backup, *compacted, "a loss does not make an open mass deletion good");
     assert_eq!(first.source().settings.unwrap().auth.revision, Some(1));
 }
+
+#[tokio::test]
+async fn the_frozen_decline_is_completed_by_the_next_backup() {
+    let directory = Path::new("tests/data/released/store-declined");
+    let store = BackupStore::directory(directory).unwrap();
+    let backups = store.list("main").await.unwrap();
+    let [deleted, declined, full] = &backups[..] else { panic!("{backups:?}") };
+    assert_eq!(declined.open_deletion(), None);
+    assert_eq!(declined.decline().unwrap().last_deletion, 22);
+    let path = directory.join(deleted.path().as_ref());
+    let references = vec![Reference::of(declined)];
+    let surveyed = store.survey(File::open(&path).unwrap(), path, references).await.unwrap();
+    let deletion = surveyed.deletion_since(declined).unwrap();
+    assert_eq!((&*deletion.last_good, deletion.revision, deletion.keys), (full.id(), 21, 20));
+}

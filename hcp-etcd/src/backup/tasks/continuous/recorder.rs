@@ -85,6 +85,8 @@ pub struct Recording {
     pub problem: Option<Arc<BackupError>>,
     /// The refusal of the store to delete old segments. Recording continues, but the store grows.
     pub refused_deletion: Option<Arc<BackupError>>,
+    /// The start of the watch that has given the proof. One watch sees only one history.
+    pub(in crate::backup) watched_since: Option<Timestamp>,
 }
 
 /// The facts that a recorder keeps from one session to the next.
@@ -292,15 +294,16 @@ impl Recorder {
         stop: &CancellationToken,
     ) -> Result<Infallible, End> {
         let witness = watch::Sender::new(None);
+        let began = self.now();
         let recording = async {
             loop {
                 let (next, is_last) = (Instant::now() + self.period, stop.is_cancelled());
                 let hash = *witness.borrow();
                 session.prove(hash).await?;
-                self.report(&session.cursor);
+                self.report(&session.cursor, began);
                 if is_last {
                     Box::pin(session.finish()).await?;
-                    self.report(&session.cursor);
+                    self.report(&session.cursor, began);
                     return Err(End::Stopped);
                 }
                 session.listen(next, stop).await?;
@@ -364,7 +367,7 @@ impl Recorder {
         self.memory.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn report(&self, cursor: &Cursor) {
+    fn report(&self, cursor: &Cursor, watched_since: Timestamp) {
         let mut memory = self.memory();
         (memory.cursor, memory.fruitless) = (Some(cursor.clone()), 0);
         memory.endurance = Endurance::default();
@@ -372,6 +375,7 @@ impl Recorder {
             state.proved = Some(cursor.proved);
             state.revision = cursor.revision();
             state.problem = None;
+            state.watched_since = Some(watched_since);
         });
         #[cfg(feature = "metrics")]
         self.metric.iter().for_each(|metric| metric.set(cursor.proved));

@@ -1,5 +1,6 @@
 //! [`Exporter`]: the metrics and the probes of a protector, over HTTP.
 
+use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::future::{pending, ready};
 use std::time::Duration;
@@ -60,18 +61,14 @@ impl Exporter {
     fn respond(&self, path: &str) -> Response<String> {
         let state = self.state.borrow().clone();
         // The texts of problems have addresses and paths, and stay in the log.
-        let reasons =
-            state.problems.iter().flat_map(|problem| [problem.reason.id(), "\n".to_owned()]);
+        let reasons: BTreeSet<_> =
+            state.problems.iter().map(|problem| problem.reason.id() + "\n").collect();
+        let reasons: String = reasons.into_iter().collect();
         let (status, body) = match path {
             "/metrics" => self.exposition(),
             "/livez" => (StatusCode::OK, "ok\n".to_owned()),
-            "/readyz" if state.is_ready => {
-                (StatusCode::OK, "ready\n".to_owned() + &reasons.collect::<String>())
-            }
-            "/readyz" => (
-                StatusCode::SERVICE_UNAVAILABLE,
-                "not recording\n".to_owned() + &reasons.collect::<String>(),
-            ),
+            "/readyz" if state.is_ready => (StatusCode::OK, "ready\n".to_owned() + &reasons),
+            "/readyz" => (StatusCode::SERVICE_UNAVAILABLE, "not recording\n".to_owned() + &reasons),
             _ => (StatusCode::NOT_FOUND, "the paths are /metrics, /readyz and /livez\n".to_owned()),
         };
         let mut response = Response::new(body);

@@ -7,7 +7,8 @@ use tokio::sync::watch::{Receiver, Sender};
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use super::acceptance::{LossWatch, follows_restore};
+use super::acceptance::{FallWatch, LossWatch, follows_restore};
+use super::comeback::OpenFall;
 use super::problems::Seen;
 use super::{ProtectError, Protector};
 use crate::backup::tasks::continuous::PERIODS;
@@ -47,6 +48,7 @@ impl Protector {
         let reports = monitor.subscribe();
         let acceptor = monitor.acceptor();
         let stored = Sender::new(None);
+        let falls = Sender::new(None);
         let newest = backups.subscribe();
         let failure = backups.problem();
         let progress = recorder.subscribe();
@@ -55,6 +57,7 @@ impl Protector {
         let publishing = async {
             let since = SystemClock.now();
             let mut loss = LossWatch::default();
+            let mut fall = FallWatch::default();
             loop {
                 let seen = Seen {
                     report: reports.borrow().clone(),
@@ -76,6 +79,7 @@ impl Protector {
                 {
                     acceptor.accept();
                 }
+                falls.send_replace(OpenFall::find(&mut fall, &seen));
                 self.state.publish(seen.judge(&self.schedule, self.period, SystemClock.now()));
                 sleep(self.period / 5).await;
             }
@@ -113,6 +117,7 @@ impl Protector {
             ended = parts => ended,
             never = publishing => never,
             never = Box::pin(self.follow_losses(&reports, &acceptor, &stored)) => match never {},
+            never = Box::pin(self.follow_falls(&client, falls.subscribe(), &acceptor)) => match never {},
             never = Box::pin(self.follow_scale(&client, &reports, stop)) => match never {},
         }
     }

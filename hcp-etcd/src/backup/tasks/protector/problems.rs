@@ -213,6 +213,29 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_refused_deletion_is_a_problem_of_a_ready_protector() {
+        let now = Timestamp::UNIX_EPOCH;
+        let refusal = BackupError::Config("deletions are forbidden".to_owned());
+        let recording = Recording {
+            proved: Some(now),
+            refused_deletion: Some(refusal.into()),
+            ..Recording::default()
+        };
+        let seen = Seen {
+            report: None,
+            newest: None,
+            backup_error: None,
+            drill_error: None,
+            recording,
+            since: now,
+        };
+        let state = seen.judge(&Schedule::default(), Duration::from_secs(5), now);
+        let [problem] = &state.problems[..] else { panic!("{state:?}") };
+        assert_eq!(problem.reason, ProblemReason::BackupFailed);
+        assert!(state.is_ready && problem.text.contains("deletions are forbidden"));
+    }
+
+    #[test]
     fn the_problems_follow_the_table_of_verdicts() {
         for (diagnosis, newest, expected) in verdicts::rows() {
             let diagnosis: Diagnosis = from_value(diagnosis).unwrap();
