@@ -3,7 +3,7 @@
 //!
 //! ```text
 //! cargo run -p hcp-examples --example restore_drill
-//! cargo run -p hcp-examples --example restore_drill -- /backups clusters/prod    # needs `etcd` and `etcdutl` on PATH
+//! cargo run -p hcp-examples --example restore_drill -- /backups clusters/prod    # needs `etcd` on PATH
 //! ```
 #![expect(clippy::print_stdout, reason = "an example prints")]
 

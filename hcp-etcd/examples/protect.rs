@@ -1,5 +1,5 @@
 //! Backs up your etcd every hour, and records each change, until you press Ctrl-C.
-//! The daily drill needs `etcd` and `etcdutl` on `PATH`. For TLS, add `ClientOptions::with_tls`.
+//! The daily drill needs `etcd` on `PATH`. For TLS, add `ClientOptions::with_tls`.
 //!
 //! `cargo run -p hcp-etcd --features backup --example protect -- 127.0.0.1:2379 backups`
 #![expect(clippy::print_stdout, reason = "an example prints")]

@@ -210,7 +210,7 @@ pub async fn back_up(client: Client) -> Result {
     let store = BackupStore::s3(&S3Config::new("my-bucket", "eu-central-1"))?;
     let etcd = HostedEtcd::of_namespace(&client, "clusters-prod").await?;
     let backup = store.take("clusters/prod", &etcd.client()?).await?;
-    println!("{}", store.drill(&backup).await?); // needs etcd and etcdutl on PATH
+    println!("{}", store.drill(&backup).await?); // needs etcd on PATH
     Ok(())
 }
 

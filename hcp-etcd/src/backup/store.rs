@@ -222,7 +222,8 @@ impl BackupStore {
         self
     }
 
-    /// Sets the directory of `etcd` and `etcdutl`, which restores and drills need. By default, `PATH` is searched.
+    /// Sets the directory of the `etcd` for drills; the default is `PATH`. If the directory also has `etcdutl`,
+    /// that program writes the data of restores and drills.
     #[must_use]
     pub fn with_programs(mut self, directory: impl Into<PathBuf>) -> Self {
         let directory = directory.into();

@@ -1,8 +1,11 @@
 //! Finds one bucket of a database, and reads its pages.
 
+use std::collections::BTreeMap;
+use std::fs::File;
+
 use super::bolt::{Database, Page};
 use super::error::{Fault, Rule};
-use super::source::{ReadAt, u64_at};
+use super::source::{ReadAhead, ReadAt, u64_at};
 use super::tree::Tree;
 
 /// The length of the header in a bucket's value: root page id and sequence.
@@ -70,4 +73,50 @@ impl<'a, R: ReadAt + ?Sized> Leaves<'a, R> {
             Walk::Inline(leaf) => Ok(leaf.take()),
         }
     }
+}
+
+/// Returns the names of all buckets, in their order.
+pub(super) fn buckets(file: &File, length: u64) -> Result<Vec<Vec<u8>>, Fault> {
+    let (mut database, mut names) = (Database::open(file, length)?, Vec::new());
+    let mut root = Tree::new(database.root());
+    while let Some(mut leaf) = root.next_leaf(&mut database)? {
+        while leaf.next_element(file)?.is_some() {
+            names.push(leaf.key().to_vec());
+        }
+    }
+    Ok(names)
+}
+
+/// Calls `visit` with the name and the content of each row of a bucket.
+pub(super) fn each_row(
+    file: &File,
+    length: u64,
+    bucket: &[u8],
+    mut visit: impl FnMut(&[u8], &[u8]) -> Result<(), Fault>,
+) -> Result<(), Fault> {
+    let file = &ReadAhead::new(file, length);
+    let (mut leaves, mut row) = (Leaves::open(file, length, bucket)?, Vec::new());
+    while let Some(mut leaf) = leaves.next()? {
+        while let Some(element) = leaf.next_element(file)? {
+            row.clear();
+            leaf.stream(file, element.value_start, element.value_end, |it| {
+                row.extend_from_slice(it);
+            })?;
+            visit(leaf.key(), &row)?;
+        }
+    }
+    Ok(())
+}
+
+/// The names and the contents of the rows of a bucket.
+pub(super) type Rows = BTreeMap<Vec<u8>, Vec<u8>>;
+
+/// Reads a small bucket into memory.
+pub(super) fn all_rows(file: &File, length: u64, bucket: &[u8]) -> Result<Rows, Fault> {
+    let mut rows = Rows::new();
+    each_row(file, length, bucket, |name, row| {
+        rows.insert(name.to_vec(), row.to_vec());
+        Ok(())
+    })?;
+    Ok(rows)
 }

@@ -7,15 +7,16 @@ use std::process::{Command, Output, Stdio};
 
 use crate::version::parse;
 
-use super::VerifiedSnapshot;
 use super::restore_error::{NO_ETCDUTL, RestoreError};
 use super::restore_member::RestoreMember;
 
+/// The default for the path of the program.
+pub(crate) const ON_PATH: &str = "etcdutl";
 /// The oldest version that can raise the revision.
 const OLDEST: [u32; 3] = [3, 5, 10];
 
 /// A program `etcdutl` that is new enough.
-pub(super) struct Etcdutl {
+pub(crate) struct Etcdutl {
     path: PathBuf,
     version: [u32; 3],
     process_group: Option<i32>,
@@ -23,7 +24,7 @@ pub(super) struct Etcdutl {
 
 impl Etcdutl {
     /// Checks the version of the program.
-    pub(super) fn find(path: &Path, process_group: Option<i32>) -> Result<Self, RestoreError> {
+    pub(crate) fn find(path: &Path, process_group: Option<i32>) -> Result<Self, RestoreError> {
         let mut etcdutl = Self { path: path.to_owned(), version: [0; 3], process_group };
         let output = etcdutl.run(["version"])?;
         let text = String::from_utf8_lossy(&output.stdout);
@@ -40,9 +41,8 @@ impl Etcdutl {
         Ok(etcdutl)
     }
 
-    /// Fails if the snapshot comes from a newer etcd.
-    pub(super) fn check_reads(&self, snapshot: &VerifiedSnapshot) -> Result<(), RestoreError> {
-        let text = snapshot.cluster_version.as_deref().unwrap_or_default();
+    /// Fails if this version of etcd is newer than the program.
+    pub(crate) fn check_reads(&self, text: &str) -> Result<(), RestoreError> {
         let [major, minor, _] = self.version;
         match parse(text) {
             Some([newer, than, _]) if (newer, than) > (major, minor) => Err(self.error(format!(
@@ -109,12 +109,13 @@ mod tests {
 
     #[test]
     fn snapshots_of_a_newer_etcd_are_refused() {
-        let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/small.db");
-        let mut snapshot = super::super::verify(&file).unwrap();
         let etcdutl = Etcdutl { path: "etcdutl".into(), version: [3, 5, 30], process_group: None };
         for (version, is_read) in [(None, true), (Some("3.5.0"), true), (Some("3.6.0"), false)] {
-            snapshot.contents.cluster_version = version.map(str::to_owned);
-            assert_eq!(etcdutl.check_reads(&snapshot).is_ok(), is_read, "{version:?}");
+            assert_eq!(
+                etcdutl.check_reads(version.unwrap_or_default()).is_ok(),
+                is_read,
+                "{version:?}"
+            );
         }
     }
 

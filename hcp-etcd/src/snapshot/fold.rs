@@ -6,9 +6,10 @@ use std::io::{self, BufRead, BufReader, BufWriter, Read, Seek, Write};
 use std::path::Path;
 
 use super::SnapshotError;
+use super::bucket::{all_rows, buckets, each_row};
 use super::builder::Builder;
 use super::error::Fault;
-use super::rows::{self, Change, KEYS, Live, Row, each_row, revision_of};
+use super::rows::{self, Change, KEYS, Live, Row, revision_of};
 use crate::health::HashKv;
 
 const BUFFER: usize = 256 << 10;
@@ -127,7 +128,7 @@ impl Fold {
     }
 
     fn compaction(&self) -> Result<u64, Fault> {
-        let rows = self.small_bucket(META)?;
+        let rows = all_rows(&self.base, self.length, META)?;
         Ok(COMPACTIONS
             .iter()
             .filter_map(|name| rows.get(*name))
@@ -137,7 +138,7 @@ impl Fold {
     }
 
     fn build(&self, output: &File, compacted: u64) -> Result<u64, Fault> {
-        let mut names = rows::buckets(&self.base, self.length)?;
+        let mut names = buckets(&self.base, self.length)?;
         names.extend([LEASES, META].map(<[u8]>::to_vec));
         names.sort();
         names.dedup();
@@ -146,7 +147,7 @@ impl Fold {
             if name == KEYS {
                 self.add_keys(&mut builder, compacted)?;
             } else {
-                let mut rows = self.small_bucket(&name)?;
+                let mut rows = all_rows(&self.base, self.length, &name)?;
                 if name == LEASES {
                     for (id, seconds) in &self.leases {
                         rows.entry(id.to_be_bytes().to_vec())
@@ -230,15 +231,6 @@ impl Fold {
             visit(&name, &row)?;
         }
         Ok(())
-    }
-
-    fn small_bucket(&self, bucket: &[u8]) -> Result<BTreeMap<Vec<u8>, Vec<u8>>, Fault> {
-        let mut rows = BTreeMap::new();
-        each_row(&self.base, self.length, bucket, |name, row| {
-            rows.insert(name.to_vec(), row.to_vec());
-            Ok(())
-        })?;
-        Ok(rows)
     }
 }
 

@@ -19,13 +19,12 @@
 mod alarms;
 mod bolt;
 mod bucket;
-#[cfg(feature = "backup")]
 mod builder;
 mod compare;
 mod contents;
 mod digest;
 mod error;
-mod etcdutl;
+pub(crate) mod etcdutl;
 #[cfg(feature = "backup")]
 pub(crate) mod fold;
 #[cfg(test)]
@@ -36,6 +35,8 @@ pub(crate) mod import;
 mod incoming;
 mod key;
 mod member;
+pub(crate) mod new_cluster;
+mod protobuf;
 mod read;
 pub(crate) mod restore;
 mod restore_error;
@@ -129,6 +130,21 @@ pub fn verify(path: &Path) -> Result<VerifiedSnapshot, SnapshotError> {
     verify_source(path, &file, size)
 }
 
+/// Does the same as [`verify`] for a file that was hashed while it was written. `sha256` covers all but the last 32 bytes.
+#[cfg(feature = "backup")]
+pub(crate) fn verify_hashed(
+    path: &Path,
+    sha256: Sha256Digest,
+    file_sha256: Sha256Digest,
+) -> Result<VerifiedSnapshot, SnapshotError> {
+    let (file, size) = open(path)?;
+    verify_with(path, &file, size, |length| {
+        let mut trailer = [0; 32];
+        file.read_exact_at(&mut trailer, length)?;
+        Ok((trailer.into(), sha256, file_sha256))
+    })
+}
+
 /// Returns the contents of a snapshot, or of the database of a stopped member (`member/snap/db`).
 ///
 /// Checks the structure as [`verify`] does, but not the digest. So it takes a fraction of the time, but does not notice
@@ -168,12 +184,22 @@ fn verify_source<R: ReadAt + Sync + ?Sized>(
     source: &R,
     size: u64,
 ) -> Result<VerifiedSnapshot, SnapshotError> {
+    verify_with(path, source, size, |length| digest::trailer_and_actual(source, length))
+}
+
+/// `digests` returns the trailer, the digest of the bytes before the trailer, and the digest of all bytes.
+fn verify_with<R: ReadAt + Sync + ?Sized>(
+    path: &Path,
+    source: &R,
+    size: u64,
+    digests: impl FnOnce(u64) -> std::io::Result<(Sha256Digest, Sha256Digest, Sha256Digest)> + Send,
+) -> Result<VerifiedSnapshot, SnapshotError> {
     let Some(length) = digest::content_length(size) else {
         return Err(SnapshotError::NoTrailer { path: path.to_owned(), size });
     };
     // The digest takes longer than everything else, so another thread computes it.
     let (digests, contents) = thread::scope(|scope| {
-        let digests = || digest::trailer_and_actual(source, length);
+        let digests = || digests(length);
         let digests = thread::Builder::new().spawn_scoped(scope, digests);
         let contents = SnapshotContents::read(source, length);
         let join = |thread: thread::ScopedJoinHandle<'_, _>| thread.join();

@@ -1,6 +1,7 @@
 //! [`restore`]: makes a new cluster from a snapshot, by writing the data directories of all its members.
 
 mod checks;
+mod goal;
 mod separate_log;
 
 use std::fmt;
@@ -13,15 +14,16 @@ use jiff::Timestamp;
 
 #[cfg(feature = "backup")]
 pub(crate) use self::checks::{answers, check};
-use super::restore_error::RestoreError;
+use self::goal::Goal;
+use super::restore_error::{RestoreError, failed};
 use super::restore_member::RestoreMember;
 use crate::clock::{Clock, SystemClock};
 use crate::counted::counted;
 use crate::topology::MemberName;
 
-use super::compare::{compaction, latest_revision};
-use super::error::Fault;
-use super::{SnapshotContents, VerifiedSnapshot, verify};
+use super::compare::latest_revision;
+use super::etcdutl::ON_PATH;
+use super::{VerifiedSnapshot, verify};
 
 /// The number by which a restore raises the revision if the time does not help. No client of the old cluster may have
 /// seen a higher one. etcd's documentation advises a week of 1,500 writes per second.
@@ -42,7 +44,8 @@ pub(crate) const MARK: &str = "hcp-restore-1";
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct RestoreOptions {
-    /// The program `etcdutl`, by default the one in `PATH`.
+    /// The path of an `etcdutl` that writes the data. With the default, `etcdutl`, this crate writes the data itself, and
+    /// runs the program in `PATH` only for a snapshot of an etcd newer than 3.7.
     pub etcdutl: PathBuf,
     /// Restores only this member. Use this if no process can write the data directories of all members. Run one process
     /// for each member, with the same snapshot, members and [`began`](Self::began).
@@ -85,8 +88,8 @@ pub struct Restored {
 /// renamed, and the new data get their place. If the process is killed, restore again before you start a member. If
 /// somebody deletes the snapshot meanwhile, the old data stay in place.
 ///
-/// This function needs `etcdutl` 3.5.10 or newer, and space for another copy of the database on every volume. If the
-/// database is large, it blocks the thread for minutes.
+/// This function needs space for another copy of the database on every volume, and `etcdutl` for an etcd newer than 3.7.
+/// If the database is large, it blocks the thread for minutes.
 ///
 /// The new cluster has the alarms of the snapshot, so disarm them. A `Monitor` reports lost history until you call
 /// `Executor::accept_cluster`.
@@ -147,7 +150,7 @@ pub(crate) fn restored_by(data_dir: &Path) -> Option<String> {
     fs::read_to_string(data_dir.join(MEMBER).join(MARK)).ok()
 }
 
-/// Does the same as [`restore`], with another `etcdutl`, or with one process for each member.
+/// Does the same as [`restore`], with `etcdutl`, or with one process for each member.
 ///
 /// # Errors
 ///
@@ -157,8 +160,17 @@ pub fn restore_with(
     members: &[RestoreMember],
     options: &RestoreOptions,
 ) -> Result<Restored, RestoreError> {
+    checks::members_here(members, options)?;
+    restore_verified(verify(snapshot)?, members, options)
+}
+
+/// Does the same as [`restore_with`]. The proof of the new data notices if the file has changed since its verification.
+pub(crate) fn restore_verified(
+    snapshot: VerifiedSnapshot,
+    members: &[RestoreMember],
+    options: &RestoreOptions,
+) -> Result<Restored, RestoreError> {
     let here = checks::members_here(members, options)?;
-    let snapshot = verify(snapshot)?;
     let etcdutl = checks::check_cluster(&snapshot, members, &here, options)?;
     let random = random_name()?;
     let run = options.began.map_or_else(|| random.clone(), |began| began.to_string());
@@ -175,26 +187,19 @@ pub fn restore_with(
         }
     }
     let revision = raised_revision(latest, options.began.unwrap_or_else(|| SystemClock.now()));
-    let goal = Goal { snapshot, members, revision };
+    let mut goal = Goal { snapshot, members, token: &token, revision, etcdutl, database: None };
     for place in &places {
         if restored_by(&place.member.data_dir).as_ref() == Some(&token)
             && place.latest_revision()? > revision
         {
             return Err(RestoreError::AlreadyRestored { data_dir: place.member.data_dir.clone() });
         }
-        etcdutl.restore(
-            &goal.snapshot.path,
-            members,
-            place.member,
-            &token,
-            goal.revision - goal.snapshot.revision,
-            &place.prepared,
-        )?;
+        place.check_revision(revision)?;
+        goal.write(place.member, &place.prepared)?;
         crash_point();
         let mark = place.prepared.join(MEMBER).join(MARK);
         fs::write(&mark, &token).map_err(failed("write", &mark))?;
         place.secure(options.owner)?;
-        place.prove(&goal)?;
         crash_point();
     }
     // If the database is large, the steps above take minutes. Meanwhile, somebody may have deleted the snapshot to
@@ -221,13 +226,6 @@ pub fn restore_with(
     Ok(Restored { members, revision: goal.revision, snapshot: goal.snapshot, old_data })
 }
 
-/// The expected state of the new data.
-struct Goal<'a> {
-    snapshot: VerifiedSnapshot,
-    members: &'a [RestoreMember],
-    revision: u64,
-}
-
 /// A member's data directory, locked against other restores.
 struct Place<'a> {
     member: &'a RestoreMember,
@@ -251,8 +249,16 @@ impl<'a> Place<'a> {
                 return Err(failed("create", dir)(error));
             }
             Err(_) => {}
-            // If root restores the data, etcd probably runs as the owner of the volume. Others cannot give files away.
-            Ok(()) => drop(fs::metadata(dir.join("..")).and_then(|owner| secure(dir, ids(&owner)))),
+            Ok(()) => {
+                let parent = dir.join("..");
+                // If root restores the data, etcd probably runs as the owner of the volume. Others cannot give files away.
+                drop(fs::metadata(&parent).and_then(|owner| secure(dir, ids(&owner))));
+                match sync(&parent) {
+                    // A user may be allowed to write a directory, but not to open the directory.
+                    Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {}
+                    synced => synced.map_err(failed("sync", &parent))?,
+                }
+            }
         }
         let lock = File::open(dir).map_err(failed("open", dir))?;
         match lock.try_lock() {
@@ -290,53 +296,16 @@ impl<'a> Place<'a> {
             .map_err(failed("secure", &self.prepared))
     }
 
-    /// Reads the new data, and checks that they are as expected.
-    fn prove(&self, goal: &Goal<'_>) -> Result<(), RestoreError> {
-        let snap = self.prepared.join(MEMBER).join("snap");
-        let path = snap.join("db");
-        let unproved = |problem: &str| RestoreError::Unproved {
+    fn check_revision(&self, revision: u64) -> Result<(), RestoreError> {
+        if revision >= self.latest_revision()? {
+            return Ok(());
+        }
+        let problem = "have a lower revision than its old data, so clients would miss changes; give `began` the present \
+                       time, or move the old data away and restart all clients";
+        Err(RestoreError::Unproved {
             member: self.member.name.clone(),
             problem: problem.to_owned(),
-        };
-        let file = File::open(&path).map_err(failed("open", &path))?;
-        let length = file.metadata().map_err(failed("read", &path))?.len();
-        let read =
-            || Ok::<_, Fault>((SnapshotContents::read(&file, length)?, compaction(&file, length)?));
-        let (found, compacted) = read()
-            .map_err(|fault| unproved(&format!("cannot be read: {}", fault.in_file(&path))))?;
-        // The restore adds one entry to the keys of the snapshot, for the raised revision.
-        let raised = [&goal.revision.to_be_bytes()[..], b"_", &[0; 8]].concat();
-        if found.revisions_hash != crc32c::crc32c_append(goal.snapshot.revisions_hash, &raised) {
-            return Err(unproved("differ from the snapshot"));
-        }
-        if (found.revision, compacted) != (goal.revision, goal.revision) {
-            return Err(unproved("do not have the raised revision"));
-        }
-        if goal.revision < self.latest_revision()? {
-            return Err(unproved(
-                "have a lower revision than its old data, so clients would miss changes; give `began` the present time, or \
-                 move the old data away and restart all clients",
-            ));
-        }
-        let is_member = |member: &RestoreMember| {
-            found.members.iter().any(|found| {
-                let mut urls = found.peer_urls.iter();
-                found.name == member.name.as_str()
-                    && urls.all(|url| member.peer_url.is_same_as(url))
-            })
-        };
-        if found.members.len() != goal.members.len() || !goal.members.iter().all(is_member) {
-            return Err(unproved("belong to other members"));
-        }
-        // Without a raft snapshot, etcd 3.5 never sends its data to a member that joins later.
-        let entries = fs::read_dir(&snap).map_err(failed("read", &snap))?;
-        let is_snap = |entry: io::Result<fs::DirEntry>| {
-            entry.is_ok_and(|entry| entry.path().extension().is_some_and(|it| it == "snap"))
-        };
-        if !entries.into_iter().any(is_snap) {
-            return Err(unproved("have no raft snapshot; use the etcdutl of your etcd's version"));
-        }
-        Ok(())
+        })
     }
 
     /// Renames the old data, and puts the new data in their place.
@@ -359,7 +328,7 @@ impl<'a> Place<'a> {
         fs::rename(&new, path(MEMBER)).map_err(failed("rename", &new))?;
         crash_point();
         let dir = &self.member.data_dir;
-        File::open(dir).and_then(|dir| dir.sync_all()).map_err(failed("sync", dir))
+        sync(dir).map_err(failed("sync", dir))
     }
 
     /// Returns the entries of the data directory whose names begin with `prefix`.
@@ -398,7 +367,17 @@ fn secure(path: &Path, owner: (u32, u32)) -> io::Result<()> {
     if is_allowed && ids(&own) != owner {
         chown(path, Some(owner.0), Some(owner.1))?;
     }
-    file.sync_all()
+    file.sync_all()?;
+    #[cfg(test)]
+    tests::synced(path);
+    Ok(())
+}
+
+fn sync(directory: &Path) -> io::Result<()> {
+    File::open(directory)?.sync_all()?;
+    #[cfg(test)]
+    tests::synced(directory);
+    Ok(())
 }
 
 pub(crate) fn ids(file: &Metadata) -> (u32, u32) {
@@ -413,11 +392,6 @@ fn random_name() -> Result<String, RestoreError> {
     Ok(format!("{:032x}", u128::from_be_bytes(bytes)))
 }
 
-fn failed(operation: &'static str, path: &Path) -> impl FnOnce(io::Error) -> RestoreError {
-    let path = path.to_owned();
-    move |source| RestoreError::Io { path, operation, source }
-}
-
 /// Marks a point between two writes. A test kills the process at each of these points.
 fn crash_point() {
     #[cfg(test)]
@@ -427,7 +401,7 @@ fn crash_point() {
 impl Default for RestoreOptions {
     fn default() -> Self {
         Self {
-            etcdutl: "etcdutl".into(),
+            etcdutl: ON_PATH.into(),
             only: None,
             began: None,
             owner: None,

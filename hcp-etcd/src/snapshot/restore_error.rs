@@ -1,7 +1,7 @@
 //! The errors of a restore.
 
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use super::error::SnapshotError;
 use crate::topology::{MemberName, TopologyError};
@@ -85,7 +85,7 @@ pub enum RestoreError {
         found: MemberName,
     },
     /// The new data are wrong. The old data are still in place.
-    #[error("the data that etcdutl made for {member} {problem}; nothing was replaced")]
+    #[error("the new data of {member} {problem}; nothing was replaced")]
     Unproved {
         /// The member.
         member: MemberName,
@@ -130,4 +130,12 @@ impl RestoreError {
     pub fn needs_programs(&self) -> bool {
         matches!(self, Self::Etcdutl { problem, .. } if problem.ends_with(NO_ETCDUTL))
     }
+}
+
+pub(super) fn failed(
+    operation: &'static str,
+    path: &Path,
+) -> impl FnOnce(io::Error) -> RestoreError {
+    let path = path.to_owned();
+    move |source| RestoreError::Io { path, operation, source }
 }

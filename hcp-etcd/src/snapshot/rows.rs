@@ -4,13 +4,11 @@ use std::collections::HashMap;
 use std::fs::File;
 use std::path::Path;
 
-use super::bolt::Database;
-use super::bucket::Leaves;
+use super::bucket::each_row;
 use super::compare::compaction;
 use super::error::{Fault, SnapshotError};
 use super::key::varint;
-use super::source::ReadAhead;
-use super::tree::Tree;
+use super::protobuf::Field;
 
 /// The bucket with all revisions of all keys.
 pub(super) const KEYS: &[u8] = b"key";
@@ -151,39 +149,6 @@ pub(super) fn lease(id: i64, seconds: i64) -> Vec<u8> {
     row
 }
 
-/// Returns the names of all buckets, in their order.
-pub(super) fn buckets(file: &File, length: u64) -> Result<Vec<Vec<u8>>, Fault> {
-    let (mut database, mut names) = (Database::open(file, length)?, Vec::new());
-    let mut root = Tree::new(database.root());
-    while let Some(mut leaf) = root.next_leaf(&mut database)? {
-        while leaf.next_element(file)?.is_some() {
-            names.push(leaf.key().to_vec());
-        }
-    }
-    Ok(names)
-}
-
-/// Calls `visit` with the name and the content of each row of a bucket.
-pub(super) fn each_row(
-    file: &File,
-    length: u64,
-    bucket: &[u8],
-    mut visit: impl FnMut(&[u8], &[u8]) -> Result<(), Fault>,
-) -> Result<(), Fault> {
-    let file = &ReadAhead::new(file, length);
-    let (mut leaves, mut row) = (Leaves::open(file, length, bucket)?, Vec::new());
-    while let Some(mut leaf) = leaves.next()? {
-        while let Some(element) = leaf.next_element(file)? {
-            row.clear();
-            leaf.stream(file, element.value_start, element.value_end, |it| {
-                row.extend_from_slice(it);
-            })?;
-            visit(leaf.key(), &row)?;
-        }
-    }
-    Ok(())
-}
-
 /// Reads all revisions of a database. `begin` gets the revision of its last compaction.
 pub(crate) fn scan<T>(
     file: &File,
@@ -212,23 +177,12 @@ fn key_of(row: &[u8]) -> &[u8] {
 /// Protobuf leaves out a field that is empty or 0.
 fn put_bytes(row: &mut Vec<u8>, field: u8, bytes: &[u8]) {
     if !bytes.is_empty() {
-        row.push(field << 3 | 2);
-        put_varint(row, bytes.len() as u64);
-        row.extend_from_slice(bytes);
+        Field::Bytes(field, bytes).append_to(row);
     }
 }
 
 fn put_number(row: &mut Vec<u8>, field: u8, number: i64) {
     if number != 0 {
-        row.push(field << 3);
-        put_varint(row, number.cast_unsigned());
+        Field::Number(field, number.cast_unsigned()).append_to(row);
     }
-}
-
-fn put_varint(row: &mut Vec<u8>, mut number: u64) {
-    while number >= 0x80 {
-        row.push(number.to_le_bytes()[0] | 0x80);
-        number >>= 7;
-    }
-    row.push(number.to_le_bytes()[0]);
 }

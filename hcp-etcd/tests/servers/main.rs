@@ -5,6 +5,8 @@ mod any_etcd;
 #[cfg(all(feature = "backup", feature = "metrics"))]
 mod backup;
 #[cfg(feature = "grpc")]
+mod data_directory;
+#[cfg(feature = "grpc")]
 mod following;
 #[cfg(feature = "grpc")]
 mod grpc;

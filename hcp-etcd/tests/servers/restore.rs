@@ -13,7 +13,7 @@ use hcp_etcd::{Client, Clock as _, DiagnosisPolicy, History, SystemClock, diagno
 use hcp_testkit::{EtcdCluster, Ledger};
 use tokio::io::AsyncReadExt;
 
-const PATIENCE: Duration = Duration::from_secs(180);
+pub(super) const PATIENCE: Duration = Duration::from_secs(180);
 
 fn client(cluster: &EtcdCluster) -> Client {
     // A busy machine may answer late.
@@ -41,7 +41,7 @@ async fn save(cluster: &EtcdCluster, file: &Path) -> Ledger {
     before
 }
 
-fn members(cluster: &EtcdCluster) -> Vec<RestoreMember> {
+pub(super) fn members(cluster: &EtcdCluster) -> Vec<RestoreMember> {
     let members = cluster.topology().members().iter().enumerate().map(|(i, member)| {
         let url = member.peer_url.to_string();
         RestoreMember::new(member.name.as_str(), &url, cluster.data_dir(i)).unwrap()
@@ -53,7 +53,6 @@ fn members(cluster: &EtcdCluster) -> Vec<RestoreMember> {
 async fn restore(cluster: &EtcdCluster, file: &Path, one_by_one: bool) -> Restored {
     let members = members(cluster);
     let mut options = RestoreOptions::default();
-    options.etcdutl.clone_from(&cluster.assets().etcdutl);
     if one_by_one {
         options.began = Some(SystemClock.now());
         for member in &members[1..] {
@@ -80,13 +79,27 @@ async fn restore(cluster: &EtcdCluster, file: &Path, one_by_one: bool) -> Restor
 }
 
 /// Checks that every member has all these writes, and that all stores have the same hash.
-async fn check(cluster: &EtcdCluster, writes: &Ledger) {
+pub(super) async fn check(cluster: &EtcdCluster, writes: &Ledger) {
     let report = writes.verify(cluster).await.unwrap();
     assert_eq!((report.asked.len(), report.lost), (3, Vec::new()));
     let observation = client(cluster).observe(Depth::Everyone).await;
     let (policy, now) = (DiagnosisPolicy::default(), observation.at);
     let diagnosis = diagnose(&observation, &History::default(), &policy, now);
     assert!(diagnosis.all_stores_agree(), "{diagnosis}");
+}
+
+/// A member that joins later gets all data. Without a raft snapshot in the restored data, etcd 3.5 would send
+/// nothing.
+pub(super) async fn replace_follower(cluster: &EtcdCluster) {
+    let member = cluster.follower().await.unwrap();
+    let old = cluster.member_id(member).await.unwrap();
+    cluster.retry(async || cluster.member_remove(member).await).await.unwrap();
+    cluster.wipe_data(member).await.unwrap();
+    let new = cluster.retry(async || cluster.member_add_learner(member).await).await.unwrap();
+    assert_ne!(old, new);
+    cluster.start_joining(member).await.unwrap();
+    cluster.retry(async || cluster.member_promote(member).await).await.unwrap();
+    cluster.wait_healthy(PATIENCE).await.unwrap();
 }
 
 #[tokio::test]
@@ -111,17 +124,7 @@ async fn all_members_are_lost_and_no_acknowledged_write_is() {
     let answer = next().await.unwrap().unwrap();
     assert!(answer.canceled() && answer.compact_revision() > last_seen, "{answer:?}");
 
-    // A member that joins later gets all data. Without a raft snapshot in the restored data, etcd 3.5 would send
-    // nothing.
-    let member = cluster.follower().await.unwrap();
-    let old = cluster.member_id(member).await.unwrap();
-    cluster.retry(async || cluster.member_remove(member).await).await.unwrap();
-    cluster.wipe_data(member).await.unwrap();
-    let new = cluster.retry(async || cluster.member_add_learner(member).await).await.unwrap();
-    assert_ne!(old, new);
-    cluster.start_joining(member).await.unwrap();
-    cluster.retry(async || cluster.member_promote(member).await).await.unwrap();
-    cluster.wait_healthy(PATIENCE).await.unwrap();
+    replace_follower(&cluster).await;
     check(&cluster, &writes).await;
 }
 

@@ -44,10 +44,10 @@ pub(crate) struct Protect {
     /// The time between two drills
     #[arg(long, value_name = "DURATION", value_parser = schedule, default_value = "24h")]
     drill_every: Schedule,
-    /// Run no drills, which need etcd, etcdutl and the private key
+    /// Run no drills, which need etcd and the private key
     #[arg(long, conflicts_with_all = ["drill_every", "programs"])]
     no_drills: bool,
-    /// The place of etcd and etcdutl, if they are not on PATH
+    /// The place of etcd, if it is not on PATH; an etcdutl there writes the data
     #[arg(long, value_name = "DIRECTORY")]
     programs: Option<PathBuf>,
     #[command(flatten)]

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::process::Command;
 
-use anyhow::Result;
+use anyhow::{Result, bail};
 use hcp::etcd::backup::{
     Backup, BackupStore, DataChoice, HostOptions, HostRestore, Moment, RestoreRequest,
 };
@@ -71,7 +71,7 @@ pub(crate) struct Restore {
     /// The run that the first host has printed, if the hosts share no store that they can write
     #[arg(long, value_name = "ID", conflicts_with = "statefulset", help_heading = HOSTS)]
     run: Option<String>,
-    /// The place of etcdutl, if it is not on PATH
+    /// Let the etcdutl in this directory write the data; only an etcd newer than 3.7 needs etcdutl
     #[arg(long, value_name = "DIRECTORY", conflicts_with = "statefulset", help_heading = HOSTS)]
     programs: Option<PathBuf>,
     #[command(flatten)]
@@ -95,6 +95,14 @@ impl Restore {
                 Ok(HostRestore::save_survivor(store, &self.name, &host).await?)
             };
             return self.save(saving, output).await;
+        }
+        if let Some(program) =
+            self.programs.as_ref().map(|it| it.join("etcdutl")).filter(|it| !it.exists())
+        {
+            bail!(
+                "{} does not exist; correct --programs, or leave out that flag",
+                program.display()
+            );
         }
         let (store, request) = self.request().await?;
         let plan =

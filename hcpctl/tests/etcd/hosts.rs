@@ -155,7 +155,8 @@ impl Hosts {
     pub(super) fn command(&self, line: &str) -> Command {
         let mut command =
             hcpctl(&line.replace("ETCD", &format!("--endpoints {} --cacert ca.crt", self.url(0))));
-        let programs = EtcdAssets::find().unwrap().etcd.parent().unwrap().display().to_string();
+        // This directory has etcd, but no `etcdutl`.
+        let programs = self.dir.path().display();
         command
             .current_dir(&self.dir)
             .env("HCP_STORE", "store")

@@ -111,3 +111,21 @@ async fn a_named_run_is_over_when_etcd_has_used_its_data() {
     host.restore(&backup, 0);
     assert_eq!(host.start().await, 3);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn etcdutl_writes_the_data_only_if_it_is_named() {
+    let mut host = Host::with_keys(3).await;
+    host.take();
+    host.wipe();
+    assert!(host.restore("--programs .", 3).contains("etcdutl does not exist"));
+    let programs = hcp_testkit::EtcdAssets::find().unwrap().etcdutl.with_file_name("");
+    for flags in [String::new(), format!("--anew --programs {}", programs.display())] {
+        host.wipe();
+        host.restore(&flags, 0);
+        let snap =
+            fs::read(host.hosts.path("m0/member/snap/0000000000000001-0000000000000001.snap"))
+                .unwrap();
+        assert_eq!(String::from_utf8_lossy(&snap).contains("WatcherHub"), !flags.is_empty());
+        assert_eq!(host.start().await, 3);
+    }
+}

@@ -212,3 +212,27 @@ async fn the_hint_after_a_forced_new_cluster_resumes_the_backups() {
     backed_up(&hosts, "one member", async { hosts.run("backup accept main --yes", 0) }).await;
     protect.has_no_problem().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_version_that_may_not_be_restorable_is_named_at_the_start() {
+    let mut hosts = Hosts::new();
+    let mut etcd = hosts.start_all(1).await;
+    for (version, words) in [("3.4.23", "is not supported"), ("3.99.0", "the etcdutl of")] {
+        hosts.run("backup take main ETCD", 0);
+        let newest = backups(&hosts).await.remove(0);
+        let path =
+            hosts.path(&format!("store/main/{}.json", newest.id().split('-').next().unwrap()));
+        let mut manifest: serde_json::Value = fs::read_to_string(&path).unwrap().parse().unwrap();
+        manifest["etcd_version"] = version.into();
+        fs::write(&path, manifest.to_string()).unwrap();
+        let protect = protect(&mut hosts, "--period 200ms").await;
+        protect
+            .wait_for("/readyz", |text| {
+                text.contains("backup-incomplete") && protect.log().contains(words)
+            })
+            .await;
+        // The next backup has the true version, as after an upgrade.
+        etcd.role_add(version).await.unwrap();
+        protect.has_no_problem().await;
+    }
+}

@@ -20,6 +20,10 @@ const WAITING: usize = 8;
 pub(in crate::backup) struct Tally {
     pub(in crate::backup) size: u64,
     hasher: Hasher,
+    /// The offset of the digest at the end of a snapshot.
+    trailer: Option<u64>,
+    /// The digest of the bytes before that offset.
+    pub(in crate::backup) before_trailer: Option<Sha256Digest>,
 }
 
 struct Writer(Sender<Vec<u8>>);
@@ -30,9 +34,20 @@ struct Reader {
 }
 
 impl Tally {
+    /// Creates the tally of a stream that may be a snapshot of this size.
+    pub(in crate::backup) fn expecting(size: u64) -> Self {
+        Self { trailer: size.checked_sub(32), ..Self::default() }
+    }
+
     pub(in crate::backup) fn add(&mut self, piece: &[u8]) {
+        let left = self.trailer.and_then(|at| usize::try_from(at.checked_sub(self.size)?).ok());
         self.size += piece.len() as u64;
-        self.hasher.update(piece);
+        let Some((content, rest)) = left.and_then(|left| piece.split_at_checked(left)) else {
+            return self.hasher.update(piece);
+        };
+        self.hasher.update(content);
+        self.before_trailer = Some(self.sha256());
+        self.hasher.update(rest);
     }
 
     pub(in crate::backup) fn sha256(&self) -> Sha256Digest {

@@ -37,11 +37,20 @@ impl BackupStore {
         file: &StoredFile,
         output: &mut (dyn AsyncWrite + Unpin + Send),
     ) -> Result<(), BackupError> {
+        self.download_tallied(file, output).await.map(drop)
+    }
+
+    pub(super) async fn download_tallied(
+        &self,
+        file: &StoredFile,
+        output: &mut (dyn AsyncWrite + Unpin + Send),
+    ) -> Result<Tally, BackupError> {
         let mut download = Download::new(self, file);
         while let Some(piece) = download.next().await? {
             output.write_all(&piece).await.map_err(unwritten(file))?;
         }
-        output.flush().await.map_err(unwritten(file))
+        output.flush().await.map_err(unwritten(file))?;
+        Ok(download.tally)
     }
 
     /// Copies the plain content of a file, which may have `limit` bytes, and returns its tally.
@@ -57,7 +66,7 @@ impl BackupStore {
         let ((stored, reader), (writer, mut plain)) = (pipe::to_thread(), pipe::from_thread());
         let (codec, encoding) = (self.codec.clone(), encoding.clone());
         let decoder = spawn_blocking(move || {
-            let mut tally = Tally::default();
+            let mut tally = Tally::expecting(limit);
             codec.decode(&encoding, reader, limit, writer, |piece| tally.add(piece)).map(|()| tally)
         });
         let feeding = async move {
@@ -83,7 +92,7 @@ impl<'a> Download<'a> {
     fn new(store: &'a BackupStore, file: &'a StoredFile) -> Self {
         let pieces = store.unstored_pieces(&file.path);
         let is_remote = store.local.is_none() && pieces.is_none();
-        Self { store, file, pieces, is_remote, tally: Tally::default() }
+        Self { store, file, pieces, is_remote, tally: Tally::expecting(file.size) }
     }
 
     async fn next(&mut self) -> Result<Option<Bytes>, BackupError> {

@@ -127,17 +127,12 @@ impl BackupStore {
         if self.codec.for_snapshots().is_encrypted() && !self.codec.has_identities() {
             return Err("the backups are encrypted; give the store the private key".to_owned());
         }
-        for (name, argument) in [("etcd", "--version"), ("etcdutl", "version")] {
-            let program = self.programs.join(name);
-            let starting = spawn_blocking(move || {
-                let started = Command::new(&program).arg(argument).stdin(Stdio::null()).output();
-                started
-                    .map(drop)
-                    .map_err(|error| format!("{}: {error}; {NO_ETCD}", program.display()))
-            });
-            starting.await.map_err(|panic| panic.to_string())??;
-        }
-        Ok(())
+        let program = self.programs.join("etcd");
+        let starting = spawn_blocking(move || {
+            let started = Command::new(&program).arg("--version").stdin(Stdio::null()).output();
+            started.map(drop).map_err(|error| format!("{}: {error}; {NO_ETCD}", program.display()))
+        });
+        starting.await.map_err(|panic| panic.to_string())?
     }
 }
 

@@ -15,7 +15,12 @@ use crate::backup::formats::error::unusable_file;
 use crate::backup::store::scratch::unnamed_file;
 use crate::backup::{Backup, BackupError, Scratch};
 use crate::grpc::Secret;
-use crate::snapshot::{Index, RestoreError, RestoreMember, RestoreOptions, Restored, restore_with};
+use crate::snapshot::etcdutl::ON_PATH;
+use crate::snapshot::restore::restore_verified;
+use crate::snapshot::{
+    Index, RestoreError, RestoreMember, RestoreOptions, Restored, Sha256Digest, VerifiedSnapshot,
+    verify, verify_hashed,
+};
 
 use super::BackupStore;
 
@@ -48,14 +53,24 @@ impl BackupStore {
         backup: &Backup,
         output: &mut (impl AsyncWrite + Unpin + Send),
     ) -> Result<(), BackupError> {
+        self.copy_hashed(backup, output).await.map(drop)
+    }
+
+    /// Also returns the digest of all but the last 32 bytes.
+    async fn copy_hashed(
+        &self,
+        backup: &Backup,
+        output: &mut (impl AsyncWrite + Unpin + Send),
+    ) -> Result<Option<Sha256Digest>, BackupError> {
         self.signatures.warn_if_ignored();
         let file = backup.snapshot_file();
         match &backup.encoded {
-            None => self.download(&file, output).await,
+            None => Ok(self.download_tallied(&file, output).await?.before_trailer),
             Some(encoded) => {
                 let decoding = self.download_decoded(&file, &encoded.encoding, backup.size, output);
                 let plain = Box::pin(decoding).await?;
-                plain.check(&file.path, backup.size, backup.sha256)
+                plain.check(&file.path, backup.size, backup.sha256)?;
+                Ok(plain.before_trailer)
             }
         }
     }
@@ -89,6 +104,7 @@ impl BackupStore {
         let scratch = Scratch::create(directory)?;
         let new =
             TempPath::try_from_path(self.fetch_into(&scratch, backup).await?).map_err(&failed)?;
+        File::open(&new).await.map_err(&failed)?.sync_all().await.map_err(&failed)?;
         new.persist_noclobber(file).map_err(|error| failed(error.error))
     }
 
@@ -159,17 +175,29 @@ impl BackupStore {
         backup: &Backup,
         members: &[RestoreMember],
     ) -> Result<Restored, BackupError> {
-        let (file, members) = (self.fetch_into(scratch, backup).await?, members.to_vec());
-        let (etcdutl, process_group) = (self.programs.join("etcdutl"), scratch.process_group());
-        let options = RestoreOptions { etcdutl, process_group, ..RestoreOptions::default() };
+        let snapshot = self.fetch_verified(scratch, backup).await?;
+        let file = snapshot.path.clone();
+        let members = members.to_vec();
+        let options = RestoreOptions {
+            etcdutl: self.etcdutl(),
+            process_group: scratch.process_group(),
+            ..RestoreOptions::default()
+        };
         let failed = unusable_file(&file);
         let restoring = spawn_blocking(move || {
-            let restored = restore_with(&file, &members, &options);
+            let restored = restore_verified(snapshot, &members, &options);
             // A drill needs the room for etcd. If this fails, the file goes with its directory.
             let _ = std::fs::remove_file(file);
             restored
         });
         Ok(restoring.await.map_err(|panic| failed(panic.into()))??)
+    }
+
+    /// Returns the value for [`RestoreOptions::etcdutl`]. A directory of programs may have only the etcd for drills.
+    pub(in crate::backup) fn etcdutl(&self) -> PathBuf {
+        Some(self.programs.join(ON_PATH))
+            .filter(|named| named.exists())
+            .unwrap_or_else(|| ON_PATH.into())
     }
 
     /// Returns a URL of the backup. Everybody who knows the URL can download the backup until it expires.
@@ -228,12 +256,36 @@ impl BackupStore {
         scratch: &Scratch,
         backup: &Backup,
     ) -> Result<PathBuf, BackupError> {
+        Ok(self.fetch_hashed(scratch, backup).await?.0)
+    }
+
+    /// Downloads and verifies a snapshot, and hashes each plain byte only once.
+    pub(in crate::backup) async fn fetch_verified(
+        &self,
+        scratch: &Scratch,
+        backup: &Backup,
+    ) -> Result<VerifiedSnapshot, BackupError> {
+        let (file, sha256) = self.fetch_hashed(scratch, backup).await?;
+        let file_sha256 = backup.sha256;
+        self.blocking(move || {
+            let verified = sha256
+                .map_or_else(|| verify(&file), |sha256| verify_hashed(&file, sha256, file_sha256));
+            Ok(verified.map_err(RestoreError::from)?)
+        })
+        .await
+    }
+
+    /// The file is temporary, so it is not synced.
+    async fn fetch_hashed(
+        &self,
+        scratch: &Scratch,
+        backup: &Backup,
+    ) -> Result<(PathBuf, Option<Sha256Digest>), BackupError> {
         let file = scratch.path().join("snapshot.db");
         let content = File::options().write(true).create_new(true).mode(0o600).open(&file).await;
-        let content =
+        let sha256 =
             self.copy_to_file(backup, content.map_err(unusable_file(&file))?, &file).await?;
-        content.sync_all().await.map_err(unusable_file(&file))?;
-        Ok(file)
+        Ok((file, sha256))
     }
 
     pub(super) async fn copy_to_file(
@@ -241,11 +293,10 @@ impl BackupStore {
         backup: &Backup,
         mut file: File,
         name: &Path,
-    ) -> Result<File, BackupError> {
-        match self.copy_to(backup, &mut file).await {
-            Ok(()) => Ok(file),
+    ) -> Result<Option<Sha256Digest>, BackupError> {
+        match self.copy_hashed(backup, &mut file).await {
             Err(BackupError::Output { source, .. }) => Err(unusable_file(name)(source)),
-            Err(error) => Err(error),
+            copied => copied,
         }
     }
 }

@@ -24,7 +24,7 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(60 * 60);
 /// data that a restore would choose. The store keeps the result, so a new process drills at once only if a
 /// drill is due, or the last one has failed.
 ///
-/// It needs `etcd` and `etcdutl`, and the private key if the snapshots are encrypted.
+/// It needs `etcd`, and the private key if the snapshots are encrypted.
 #[derive(Debug)]
 pub struct Drills {
     store: BackupStore,

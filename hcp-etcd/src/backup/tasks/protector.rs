@@ -7,6 +7,7 @@ mod guard;
 mod metrics;
 mod problems;
 mod publisher;
+mod restorable;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -141,7 +142,7 @@ impl Protector {
         self
     }
 
-    /// Sets the times of drills. `None` turns them off; they need `etcd`, `etcdutl`, and the private key of an encrypted store.
+    /// Sets the times of drills. `None` turns them off; they need `etcd`, and the private key of an encrypted store.
     /// Default: once a day.
     #[must_use]
     pub const fn with_drills(mut self, schedule: Option<Schedule>) -> Self {

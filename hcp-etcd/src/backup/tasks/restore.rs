@@ -6,21 +6,17 @@ mod host_run;
 pub(in crate::backup) mod joining;
 mod review;
 
-use std::path::PathBuf;
-
 use jiff::Timestamp;
-use tokio::task::spawn_blocking;
 
 pub use self::data_dir::HostOptions;
 pub use self::host::{HostRestore, HostRestored};
 pub(crate) use self::joining::RestoredData;
 pub(crate) use self::review::{Findings, Review};
-use crate::backup::formats::error::unusable_file;
 use crate::backup::formats::refusal::RestoreRefusal;
 pub(crate) use crate::backup::formats::run::Run;
 use crate::backup::history::head::Aim;
 use crate::backup::{Backup, BackupError, BackupStore, Chosen, DataChoice, FoldRecipe, Scratch};
-use crate::snapshot::{RestoreError, VerifiedSnapshot, verify};
+use crate::snapshot::VerifiedSnapshot;
 use crate::topology::{EtcdUrl, MemberName};
 
 /// The data that a restore asks for, and a person's decisions.
@@ -124,11 +120,7 @@ impl Source {
             }
         };
         let scratch = store.scratch()?;
-        let file: PathBuf = store.fetch_into(&scratch, &backup).await?;
-        let failed = unusable_file(&file);
-        let verified =
-            spawn_blocking(move || verify(&file)).await.map_err(|panic| failed(panic.into()))?;
-        let snapshot = verified.map_err(RestoreError::from)?;
+        let snapshot = store.fetch_verified(&scratch, &backup).await?;
         match earlier.filter(|run| run.sha256 != snapshot.sha256) {
             Some(run) => Err(RestoreRefusal::DataChanged { began: run.began }.into()),
             None => Ok(Self { backup, snapshot, recipe, scratch }),

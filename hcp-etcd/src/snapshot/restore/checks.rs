@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use super::{MEMBER, RestoreOptions, failed};
 use crate::quorum::quorum_size;
-use crate::snapshot::etcdutl::Etcdutl;
+use crate::snapshot::etcdutl::{Etcdutl, ON_PATH};
+use crate::snapshot::new_cluster::is_tested;
 use crate::snapshot::wal::writer_of;
 use crate::snapshot::{RestoreError, RestoreMember, SnapshotMember, VerifiedSnapshot, inspect};
 use crate::topology::{EtcdUrl, TopologyError, check_urls, refuse_duplicate_names};
@@ -48,13 +49,13 @@ pub(super) fn members_here<'a>(
     Ok(here)
 }
 
-/// Refuses a minority, and returns an `etcdutl` that reads the snapshot.
+/// Refuses a minority, and returns an `etcdutl` that reads the snapshot, if the restore needs that program.
 pub(super) fn check_cluster(
     snapshot: &VerifiedSnapshot,
     members: &[RestoreMember],
     here: &[&RestoreMember],
     options: &RestoreOptions,
-) -> Result<Etcdutl, RestoreError> {
+) -> Result<Option<Etcdutl>, RestoreError> {
     // The members may have changed since the snapshot, so those in the old data count too.
     let old = here.iter().filter_map(|it| inspect(&it.data_dir.join(MEMBER).join("snap/db")).ok());
     for listed in std::iter::once(snapshot.members.clone()).chain(old.map(|old| old.members)) {
@@ -63,9 +64,12 @@ pub(super) fn check_cluster(
             return Err(RestoreError::Minority { others });
         }
     }
+    if options.etcdutl.as_os_str() == ON_PATH && is_tested(snapshot) {
+        return Ok(None);
+    }
     let etcdutl = Etcdutl::find(&options.etcdutl, options.process_group)?;
-    etcdutl.check_reads(snapshot)?;
-    Ok(etcdutl)
+    etcdutl.check_reads(snapshot.cluster_version.as_deref().unwrap_or_default())?;
+    Ok(Some(etcdutl))
 }
 
 /// Returns the voters of the old cluster that are not restored, if only a minority is restored in its old place. A member

@@ -1,11 +1,10 @@
+use std::cell::RefCell;
 use std::env;
 use std::net::TcpListener;
 use std::os::unix::process::ExitStatusExt;
 use std::process::{Command, Stdio};
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU32, Ordering};
-
-use hcp_testkit::EtcdAssets;
 
 use super::super::{Comparison, compare, latest_revision};
 use super::checks::left_out;
@@ -33,7 +32,15 @@ fn snapshot() -> PathBuf {
 }
 
 fn options() -> RestoreOptions {
-    RestoreOptions { etcdutl: EtcdAssets::find().unwrap().etcdutl, ..RestoreOptions::default() }
+    RestoreOptions::default()
+}
+
+thread_local! {
+    static SYNCED: RefCell<Vec<PathBuf>> = RefCell::default();
+}
+
+pub(super) fn synced(path: &Path) {
+    SYNCED.with_borrow_mut(|paths| paths.push(path.to_owned()));
 }
 
 fn members(directory: &Path) -> Vec<RestoreMember> {
@@ -236,4 +243,74 @@ fn what_cannot_end_well_is_refused_and_changes_nothing() {
         assert!(has_old_data(member, &member.data_dir.join(MEMBER)));
         assert!(names(&member.data_dir).iter().all(|name| !name.starts_with(OLD)));
     }
+}
+
+#[test]
+fn each_file_is_synced_before_its_directory_and_before_the_rename() {
+    let dir = tempfile::tempdir().unwrap();
+    let members = members(dir.path());
+    restore(&snapshot(), &members).unwrap();
+    let synced = SYNCED.take();
+    for RestoreMember { data_dir, .. } in &members {
+        let own: Vec<_> = synced.iter().filter(|path| path.starts_with(data_dir)).collect();
+        let position = |path: &Path| {
+            let is_prepared = |it: &&PathBuf| it.ends_with(path) && **it != data_dir.join(path);
+            own.iter().position(is_prepared).unwrap_or_else(|| panic!("{}", path.display()))
+        };
+        for folder in ["member", "member/snap", "member/wal"].map(Path::new) {
+            for name in names(&data_dir.join(folder)) {
+                assert!(position(&folder.join(name)) < position(folder));
+            }
+        }
+        assert!(own.contains(&&data_dir.join("..")));
+        assert_eq!(own.last(), Some(&data_dir));
+    }
+}
+
+#[test]
+fn a_snapshot_that_has_changed_since_its_verification_replaces_nothing() {
+    let original = fs::read(snapshot()).unwrap();
+    let (key, _) = crate::snapshot::read(&snapshot(), b"").unwrap().pop_last().unwrap();
+    for text in [&key[..], b"clusterVersion"] {
+        let dir = tempfile::tempdir().unwrap();
+        let members = members(dir.path());
+        old_data(&members);
+        let mut bytes = original.clone();
+        for (at, _) in original.windows(text.len()).enumerate().filter(|(_, it)| *it == text) {
+            bytes[at] ^= 1;
+        }
+        let verified = VerifiedSnapshot {
+            path: dir.path().join("changed.db"),
+            ..verify(&snapshot()).unwrap()
+        };
+        fs::write(&verified.path, bytes).unwrap();
+        let error = restore_verified(verified, &members, &options()).unwrap_err();
+        assert!(error.to_string().contains("differ from the snapshot"), "{error}");
+        assert!(members.iter().all(|member| has_old_data(member, &member.data_dir.join(MEMBER))));
+    }
+}
+
+#[test]
+fn only_an_untested_version_needs_etcdutl() {
+    let mut snapshot = verify(&snapshot()).unwrap();
+    for (version, is_ours) in
+        [(None, true), (Some("3.7.0"), true), (Some("3.99.0"), false), (Some("4.0.0"), false)]
+    {
+        snapshot.contents.cluster_version = version.map(str::to_owned);
+        match checks::check_cluster(&snapshot, &[], &[], &options()) {
+            Ok(etcdutl) => assert!(is_ours && etcdutl.is_none(), "{version:?}"),
+            Err(error) => {
+                assert!(!is_ours && matches!(error, RestoreError::Etcdutl { .. }), "{error}")
+            }
+        }
+    }
+}
+
+#[cfg(feature = "backup")]
+#[test]
+fn the_digest_of_a_download_is_compared_with_the_trailer() {
+    let whole = verify(&snapshot()).unwrap();
+    let with = |sha256| crate::snapshot::verify_hashed(&snapshot(), sha256, whole.file_sha256);
+    assert_eq!(with(whole.sha256).unwrap(), whole);
+    assert!(with([0; 32].into()).unwrap_err().to_string().contains("SHA-256 mismatch"));
 }

@@ -101,10 +101,14 @@ impl Program {
     }
 
     fn start(&self, name: &'static str, line: &str, key: &str) -> WorldResult<ServerProcess> {
+        let programs = match std::env::var_os("HCP_DAYS_ETCDUTL") {
+            Some(_) => EtcdAssets::find()?.etcdutl.with_file_name(""),
+            None => self.directory.clone(),
+        };
         let mut command = process::Command::new(&self.hcpctl);
         command
             .env_clear()
-            .env("PATH", EtcdAssets::find()?.etcdutl.with_file_name(""))
+            .env("PATH", programs)
             .env("KUBECONFIG", "missing")
             .env("HOME", &self.directory)
             .env("TMPDIR", &self.directory)

@@ -72,7 +72,7 @@ pub struct BackupRule {
     /// The time between two segments of that recording, at most `1m`. A disaster loses the writes of this time. Default: `5s`.
     #[serde(default, deserialize_with = "duration::read_some")]
     pub continuous_period: Option<Duration>,
-    /// Also restores the newest backup, and a fold of the recording, into a temporary etcd at these times. Needs `etcd` and `etcdutl`. Default: no drills.
+    /// Also restores the newest backup, and a fold of the recording, into a temporary etcd at these times. Needs `etcd`. Default: no drills.
     #[serde(default, deserialize_with = "duration::read_some_schedule")]
     pub drill: Option<Schedule>,
 }

@@ -48,6 +48,7 @@ impl Protector {
         let reports = monitor.subscribe();
         let acceptor = monitor.acceptor();
         let stored = Sender::new(None);
+        let obstacle = Sender::new(None);
         let falls = Sender::new(None);
         let newest = backups.subscribe();
         let failure = backups.problem();
@@ -67,6 +68,7 @@ impl Protector {
                         .max_by_key(|backup: &Backup| backup.time),
                     backup_error: failure.borrow().clone(),
                     drill_error: drilled.as_ref().and_then(|state| state.borrow().problem.clone()),
+                    obstacle: obstacle.borrow().clone(),
                     recording: progress.borrow().clone(),
                     since,
                 };
@@ -118,6 +120,7 @@ impl Protector {
             never = publishing => never,
             never = Box::pin(self.follow_losses(&reports, &acceptor, &stored)) => match never {},
             never = Box::pin(self.follow_falls(&client, falls.subscribe(), &acceptor)) => match never {},
+            never = Box::pin(self.check_restores(newest.clone(), &obstacle)) => match never {},
             never = Box::pin(self.follow_scale(&client, &reports, stop)) => match never {},
         }
     }

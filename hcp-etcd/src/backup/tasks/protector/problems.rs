@@ -10,6 +10,7 @@ use jiff::Timestamp;
 use serde::Serialize;
 
 use super::acceptance::follows_restore;
+use super::restorable::Obstacle;
 use crate::backup::{Backup, BackupError, Recording, Schedule};
 use crate::diagnosis::{ClusterState, Diagnosis, Urgency, Verdict, Warning};
 use crate::time::{after, before};
@@ -63,7 +64,7 @@ pub enum ProblemReason {
     BackupFailed,
     /// A backup is overdue.
     BackupMissing,
-    /// The newest backup needs an encryption key that is not known to be saved.
+    /// The newest backup needs an encryption key that is not known to be saved, or is of a version of etcd that may not be restorable.
     BackupIncomplete,
     /// The changes do not reach the store.
     RecordingBehind,
@@ -77,6 +78,7 @@ pub(super) struct Seen {
     pub(super) newest: Option<Backup>,
     pub(super) backup_error: Option<Arc<BackupError>>,
     pub(super) drill_error: Option<Arc<BackupError>>,
+    pub(super) obstacle: Option<Arc<Obstacle>>,
     pub(super) recording: Recording,
     /// The start of the parts.
     pub(super) since: Timestamp,
@@ -139,6 +141,8 @@ impl Seen {
         problems.extend(self.newest.iter().flat_map(|newest| &newest.unsaved_keys).map(|key| {
             Reason::BackupIncomplete.with(format_args!("some values cannot be read without the encryption key {}; save it, and name it as a saved key", key.name.escape_debug()))
         }));
+        problems
+            .extend(self.obstacle.iter().map(|obstacle| Reason::BackupIncomplete.with(obstacle)));
         let Recording { proved, problem, .. } = &self.recording;
         let is_ready = problem.is_none()
             && proved.is_some_and(|proved| now < after(proved, period * 2 + SLACK));
@@ -226,6 +230,7 @@ mod tests {
             newest: None,
             backup_error: None,
             drill_error: None,
+            obstacle: None,
             recording,
             since: now,
         };

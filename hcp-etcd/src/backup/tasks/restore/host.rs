@@ -12,13 +12,11 @@ use crate::backup::formats::run::SharedRun;
 use crate::backup::{
     Backup, BackupError, BackupStore, DataWarning, ImportOptions, RestoreRefusal, Survivor,
 };
-use crate::snapshot::restore::check;
-use crate::snapshot::{
-    RestoreMember, RestoreOptions, latest_revision, raised_revision, restore_with,
-};
+use crate::snapshot::restore::{check, restore_verified};
+use crate::snapshot::{RestoreMember, RestoreOptions, latest_revision, raised_revision};
 use crate::topology::{EtcdUrl, MemberName};
 
-/// The plan for one host. `Display` shows it. It needs `etcdutl`.
+/// The plan for one host. `Display` shows it.
 ///
 /// Stop all members, and run the same program on each host. The hosts agree on the data and on the
 /// new cluster through the store, so a repeat after a kill is safe. The old data stay.
@@ -261,8 +259,10 @@ impl HostRestore {
 
     async fn replace_data(&self) -> Result<Vec<PathBuf>, BackupError> {
         let (members, options) = self.arguments();
-        let file = self.source.snapshot.path.clone();
-        self.store.blocking(move || Ok(restore_with(&file, &members, &options)?.old_data)).await
+        let snapshot = self.source.snapshot.clone();
+        self.store
+            .blocking(move || Ok(restore_verified(snapshot, &members, &options)?.old_data))
+            .await
     }
 
     fn arguments(&self) -> (Vec<RestoreMember>, RestoreOptions) {
@@ -274,7 +274,7 @@ impl HostRestore {
         };
         let members: Vec<_> = run.members.iter().map(member).collect();
         let options = RestoreOptions {
-            etcdutl: self.store.programs.join("etcdutl"),
+            etcdutl: self.store.etcdutl(),
             only: Some(host.member.clone()),
             began: Some(run.began),
             owner: host.owner,
