@@ -300,7 +300,7 @@ fn only_an_untested_version_needs_etcdutl() {
         match checks::check_cluster(&snapshot, &[], &[], &options()) {
             Ok(etcdutl) => assert!(is_ours && etcdutl.is_none(), "{version:?}"),
             Err(error) => {
-                assert!(!is_ours && matches!(error, RestoreError::Etcdutl { .. }), "{error}")
+                assert!(!is_ours && matches!(error, RestoreError::Etcdutl { .. }), "{error}");
             }
         }
     }
