@@ -22,9 +22,9 @@ use crate::health::{ProbeError, ProbeErrorKind as Kind};
 use crate::topology::EtcdUrl;
 
 use super::classify;
-use super::route::{Dial, Route, Verified, Witness};
+use super::route::{Dial, Route, Stream, Witness};
 use super::tls::Tls;
-use super::wire::{Ended, Hangup, Stream, Wire};
+use super::wire::{Ended, Hangup, Wire};
 
 /// Connects to one member. tonic calls it whenever it needs a connection.
 #[derive(Clone)]
@@ -81,25 +81,21 @@ impl Connector {
     }
 
     async fn open(&self, deadline: Instant) -> Result<Stream, ProbeError> {
-        let Some((config, name)) = self.tls.clone() else {
-            return Ok(Stream::Plain(tcp(&self.url, deadline).await?));
-        };
         self.witness.note(None);
-        let dial = Dial { url: &self.url, deadline, witness: &self.witness, config, name };
-        let tls = tls(&dial, self.route.as_deref()).await?;
-        if tls.get_ref().1.alpn_protocol() != Some(b"h2") {
+        let dial = Dial { url: &self.url, deadline, witness: &self.witness, tls: self.tls.clone() };
+        let stream = open(&dial, self.route.as_deref()).await?;
+        if let Stream::Tls(tls) = &stream
+            && tls.get_ref().1.alpn_protocol() != Some(b"h2")
+        {
             let message = format!("{} does not speak HTTP/2, which gRPC needs", self.url);
             return Err(ProbeError::new(Kind::BadAnswer, message));
         }
-        Ok(Stream::Tls(tls))
+        Ok(stream)
     }
 }
 
-/// Opens a TLS connection by this route, or else by DNS and TCP.
-pub(super) async fn tls(
-    dial: &Dial<'_>,
-    route: Option<&dyn Route>,
-) -> Result<Verified, ProbeError> {
+/// Opens a connection by this route, or else by DNS and TCP.
+pub(super) async fn open(dial: &Dial<'_>, route: Option<&dyn Route>) -> Result<Stream, ProbeError> {
     match route {
         Some(route) => route.open(dial).await,
         None => dial.verify(Box::new(tcp(dial.url, dial.deadline).await?)).await,

@@ -14,8 +14,8 @@ use tokio::time::Instant;
 
 use crate::topology::EtcdUrl;
 
-use super::connect::{self, tcp};
-use super::route::{Dial, Route, Transport, Witness};
+use super::connect;
+use super::route::{Dial, Route, Stream, Transport, Witness};
 
 /// The limit for an answer in bytes. The metrics of etcd have about 200 KiB.
 const MAX_SIZE: usize = 16 << 20;
@@ -43,13 +43,16 @@ pub(super) async fn open(
     tls: Option<(Arc<ClientConfig>, ServerName<'static>)>,
     deadline: Instant,
 ) -> Option<Box<dyn Transport>> {
-    let Some((config, name)) = tls else {
-        return Some(Box::new(tcp(url, deadline).await.ok()?));
-    };
-    let mut config = Arc::unwrap_or_clone(config);
-    config.alpn_protocols = vec![b"http/1.1".to_vec()];
-    let dial = Dial { url, deadline, witness: &Witness::default(), config: Arc::new(config), name };
-    Some(connect::tls(&dial, route).await.ok()?)
+    let tls = tls.map(|(config, name)| {
+        let mut config = Arc::unwrap_or_clone(config);
+        config.alpn_protocols = vec![b"http/1.1".to_vec()];
+        (Arc::new(config), name)
+    });
+    let dial = Dial { url, deadline, witness: &Witness::default(), tls };
+    Some(match connect::open(&dial, route).await.ok()? {
+        Stream::Plain(plain) => plain,
+        Stream::Tls(tls) => tls,
+    })
 }
 
 /// Returns the body of a successful answer. The stream is then ready for the next request, and the buffers of HTTP are freed.

@@ -2,7 +2,7 @@
 
 use tokio::time::Instant;
 
-use super::route::{Dial, Witness};
+use super::route::{Dial, Stream, Witness};
 use super::{Client, connect};
 use crate::health::ProbeError;
 use crate::topology::MemberName;
@@ -22,19 +22,19 @@ impl Client {
         let inner = &self.inner;
         inner.renew_tls().await;
         let link = inner.links.iter().find(|link| link.member.name == *member);
-        let Some((link, (config, name))) =
-            link.and_then(|link| Some(link).zip(inner.tls_for(link)))
-        else {
+        let Some((link, tls)) = link.and_then(|link| Some(link).zip(inner.tls_for(link))) else {
             return Ok(None);
         };
         let dial = Dial {
             url: &link.member.client_url,
             deadline: Instant::now() + inner.options.call_timeout(),
             witness: &Witness::default(),
-            config,
-            name,
+            tls: Some(tls),
         };
-        let stream = connect::tls(&dial, inner.options.route.as_deref()).await?;
+        let Stream::Tls(stream) = connect::open(&dial, inner.options.route.as_deref()).await?
+        else {
+            return Ok(None);
+        };
         let chain = stream.get_ref().1.peer_certificates().unwrap_or_default();
         Ok(chain.first().map(|certificate| certificate.to_vec()))
     }

@@ -65,7 +65,8 @@ pub use writes::Write;
 #[cfg(feature = "kube")]
 pub(crate) use {
     connect::tcp_to,
-    route::{Dial, Suspect, Verified},
+    route::{Dial, Stream, Suspect},
+    scheme::greet,
 };
 
 /// The additional time for a call that may have to open a tunnel. That takes about eight round trips to the API server.
@@ -197,7 +198,7 @@ impl ClientOptions {
         self
     }
 
-    /// Reaches the members by `route` instead of DNS and TCP. Needs TLS.
+    /// Reaches the members by `route` instead of DNS and TCP.
     #[cfg(feature = "kube")]
     pub(crate) fn with_route(mut self, route: Arc<dyn Route>) -> Self {
         self.route = Some(route);

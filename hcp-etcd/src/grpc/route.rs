@@ -22,13 +22,16 @@ pub(crate) trait Transport: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Transport for T {}
 
-/// A connection to a server that has proved to be the member.
-pub(crate) type Verified = Box<TlsStream<Box<dyn Transport>>>;
+/// A connection to a member. Only with TLS has the server proved its name.
+pub(crate) enum Stream {
+    Plain(Box<dyn Transport>),
+    Tls(Box<TlsStream<Box<dyn Transport>>>),
+}
 
 /// Opens connections to members.
 pub(crate) trait Route: fmt::Debug + Send + Sync {
     /// Connects, and notes in `dial.witness` what the silence of this connection would prove.
-    fn open<'a>(&'a self, dial: &'a Dial<'a>) -> BoxFuture<'a, Result<Verified, ProbeError>>;
+    fn open<'a>(&'a self, dial: &'a Dial<'a>) -> BoxFuture<'a, Result<Stream, ProbeError>>;
 
     /// Returns `true` if the members are known to be reachable without a tunnel.
     fn is_direct(&self) -> bool;
@@ -40,8 +43,7 @@ pub(crate) struct Dial<'a> {
     pub(crate) deadline: Instant,
     #[cfg_attr(not(feature = "kube"), expect(dead_code, reason = "only a route writes to it"))]
     pub(crate) witness: &'a Witness,
-    pub(super) config: Arc<ClientConfig>,
-    pub(super) name: ServerName<'static>,
+    pub(super) tls: Option<(Arc<ClientConfig>, ServerName<'static>)>,
 }
 
 /// The one to blame if a connection is silent or breaks.
@@ -61,15 +63,12 @@ pub(crate) struct Witness {
 }
 
 impl Dial<'_> {
-    /// Makes the TLS handshake. It checks the member's name, wherever the transport leads.
-    pub(crate) async fn verify(
-        &self,
-        transport: Box<dyn Transport>,
-    ) -> Result<Verified, ProbeError> {
-        let handshake =
-            TlsConnector::from(Arc::clone(&self.config)).connect(self.name.clone(), transport);
+    /// Makes the TLS handshake, if the member has TLS. The handshake checks the member's name, wherever the transport leads.
+    pub(crate) async fn verify(&self, transport: Box<dyn Transport>) -> Result<Stream, ProbeError> {
+        let Some((config, name)) = self.tls.clone() else { return Ok(Stream::Plain(transport)) };
+        let handshake = TlsConnector::from(config).connect(name, transport);
         match timeout_at(self.deadline, handshake).await {
-            Ok(Ok(verified)) => Ok(Box::new(verified)),
+            Ok(Ok(verified)) => Ok(Stream::Tls(Box::new(verified))),
             Ok(Err(error)) => Err(classify::from_io(&error)),
             Err(_) => {
                 let message = format!("the TLS handshake of {} did not answer", self.url);

@@ -36,6 +36,24 @@ pub(super) async fn other_scheme(url: &EtcdUrl, deadline: Instant) -> Option<Pro
     }
 }
 
+/// Waits for the first byte of a server without TLS. The transport is of no use afterwards.
+#[cfg(feature = "kube")]
+pub(crate) async fn greet(
+    mut transport: impl super::route::Transport,
+    deadline: Instant,
+) -> Result<(), ProbeError> {
+    let conversation = async {
+        // If the write fails, the read has the reason.
+        let _ = transport.write_all(HTTP2_OPENING).await;
+        let _ = transport.flush().await;
+        transport.read_u8().await
+    };
+    let answer = timeout_at(deadline, conversation).await;
+    let answer = answer
+        .map_err(|_| ProbeError::new(ProbeErrorKind::Timeout, "the client port did not answer"))?;
+    answer.map(drop).map_err(|error| super::classify::from_io(&error))
+}
+
 /// Sends `opening`, and returns the first bytes of the answer.
 async fn ask(url: &EtcdUrl, opening: &[u8], deadline: Instant) -> Option<Vec<u8>> {
     let mut tcp = tcp(url, deadline).await.ok()?;

@@ -9,12 +9,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Poll, ready};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::TcpStream;
 
 use crate::health::{ProbeError, ProbeErrorKind};
 
 use super::classify;
-use super::route::Verified;
+use super::route::Stream;
 
 /// The end of the latest connection to a member, or `None` while the connection works.
 #[derive(Debug, Default)]
@@ -27,12 +26,6 @@ pub(super) struct Ended {
     pub(super) error: ProbeError,
     /// `true` if the server had not sent anything before.
     pub(super) silent: bool,
-}
-
-/// TCP, or TLS over any transport.
-pub(super) enum Stream {
-    Plain(TcpStream),
-    Tls(Verified),
 }
 
 /// A [`Stream`] that notes its end in a [`Hangup`].

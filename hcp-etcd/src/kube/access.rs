@@ -7,13 +7,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
-use futures_util::future::{BoxFuture, Either, ready, select};
+use futures_util::future::{BoxFuture, Either, ready, select, try_join};
 use k8s_openapi::api::core::v1::Pod;
 use kube::{Api, ResourceExt as _};
 use serde::{Deserialize, Serialize};
 use tokio::time::{timeout, timeout_at};
 
-use crate::grpc::{Dial, Route, Suspect, Verified, tcp_to};
+use crate::grpc::{Dial, Route, Stream, Suspect, greet, tcp_to};
 use crate::health::{ProbeError, ProbeErrorKind as Kind};
 
 use super::pod::{etcd_status, is_ready};
@@ -30,6 +30,8 @@ const LAST_CHANCE: Duration = Duration::from_secs(2);
 #[serde(rename_all = "kebab-case")]
 pub enum Access {
     /// The address of the pod if the member answers there, and otherwise the port-forward.
+    ///
+    /// Without TLS, only the port-forward: another network may have another etcd at that address.
     #[default]
     Auto,
     /// Only the address of the pod. No data of etcd pass through the API server.
@@ -90,7 +92,7 @@ impl PodRoute {
         Ok((pod, address.ok_or_else(|| failed(Kind::UnknownHost, &"it has no address"))?))
     }
 
-    async fn direct(&self, address: IpAddr, dial: &Dial<'_>) -> Result<Verified, ProbeError> {
+    async fn direct(&self, address: IpAddr, dial: &Dial<'_>) -> Result<Stream, ProbeError> {
         let tcp = tcp_to(SocketAddr::new(address, dial.url.port()), dial.deadline).await?;
         let verified = dial.verify(Box::new(tcp)).await?;
         self.is_direct.store(true, Ordering::Relaxed);
@@ -99,21 +101,30 @@ impl PodRoute {
     }
 
     /// Connects through the API server. An error has the kind `Tunnel`, unless the pod's node or the member has given the reason.
-    async fn forwarded(&self, pod: &Pod, dial: &Dial<'_>) -> Result<Verified, ProbeError> {
+    async fn forwarded(&self, pod: &Pod, dial: &Dial<'_>) -> Result<Stream, ProbeError> {
         let name = pod.name_any();
         let broken =
             |why: &dyn fmt::Display| ProbeError::new(Kind::Tunnel, format!("pod {name}: {why}"));
-        let tunnel =
-            timeout_at(dial.deadline, Tunnel::open(&self.pods, &name, dial.url.port())).await;
-        let tunnel = tunnel.map_err(|_| broken(&"no answer"))?.map_err(|error| match &error {
-            kube::Error::Api(status) => broken(&status.message),
-            kube::Error::Service(cause) => broken(cause),
-            other => broken(other),
-        })?;
+        let open = || Tunnel::open(&self.pods, &name, dial.url.port()).boxed();
+        // Without a TLS handshake, a second tunnel shows whether the member answers.
+        let second = async { if dial.url.is_tls() { Ok(None) } else { open().await.map(Some) } };
+        let tunnels = timeout_at(dial.deadline, try_join(open(), second)).await;
+        let (tunnel, second) =
+            tunnels.map_err(|_| broken(&"no answer"))?.map_err(|error| match &error {
+                kube::Error::Api(status) => broken(&status.message),
+                kube::Error::Service(cause) => broken(cause),
+                other => broken(other),
+            })?;
         // The kubelet has just answered. If its own probe of the member fails too, the tunnel is not the reason for a silence.
         let is_confirmed = !is_ready(pod);
         dial.witness.note(is_confirmed.then_some(Suspect::Member));
-        let verified = dial.verify(Box::new(tunnel)).await.map_err(|error| match error.kind {
+        let verifying = async {
+            if let Some(second) = second {
+                greet(second, dial.deadline).await?;
+            }
+            dial.verify(Box::new(tunnel)).await
+        };
+        let verified = verifying.await.map_err(|error| match error.kind {
             Kind::Timeout if is_confirmed => error,
             Kind::Timeout | Kind::ConnectionLost => broken(&error.message),
             _ => error,
@@ -129,7 +140,7 @@ impl PodRoute {
         pod: &Pod,
         address: IpAddr,
         dial: &Dial<'_>,
-    ) -> Result<Verified, ProbeError> {
+    ) -> Result<Stream, ProbeError> {
         let mut direct = self.direct(address, dial).boxed();
         match timeout(HEAD_START, &mut direct).await {
             Ok(Ok(verified)) => return Ok(verified),
@@ -157,13 +168,13 @@ impl PodRoute {
 }
 
 impl Route for PodRoute {
-    fn open<'a>(&'a self, dial: &'a Dial<'a>) -> BoxFuture<'a, Result<Verified, ProbeError>> {
+    fn open<'a>(&'a self, dial: &'a Dial<'a>) -> BoxFuture<'a, Result<Stream, ProbeError>> {
         Box::pin(async move {
             let (pod, address) = self.find(dial).await?;
             let opened = match self.access {
-                Access::Auto => self.either(&pod, address, dial).await,
+                Access::Auto if dial.url.is_tls() => self.either(&pod, address, dial).await,
                 Access::Direct => self.direct(address, dial).await,
-                Access::PortForward => self.forwarded(&pod, dial).await,
+                Access::Auto | Access::PortForward => self.forwarded(&pod, dial).await,
             };
             // Only the kubelet writes this field. The conditions of a pod also change when its node is merely cut off.
             let is_failing = etcd_status(&pod, &self.container).is_some_and(|status| !status.ready);

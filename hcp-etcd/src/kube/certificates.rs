@@ -33,6 +33,8 @@ pub enum Certificates {
         /// The names of the keys in these objects.
         keys: SecretKeys,
     },
+    /// No certificates, for a `StatefulSet` whose client URLs all begin with `http://`.
+    None,
 }
 
 /// The names under which a Secret holds its certificates. `None` means the usual name.
@@ -71,9 +73,10 @@ impl Certificates {
         &self,
         kube: &Client,
         namespace: &str,
-    ) -> Result<(String, Tls), KubeError> {
+    ) -> Result<(String, Option<Tls>), KubeError> {
         let (client, ca, keys) = match self {
-            Self::Given(tls) => return Ok((String::new(), tls.clone())),
+            Self::None => return Ok((String::new(), None)),
+            Self::Given(tls) => return Ok((String::new(), Some(tls.clone()))),
             Self::Secret { client, ca } => (client, ca, &SecretKeys::default()),
             Self::SecretWithKeys { client, ca, keys } => (client, ca, keys),
         };
@@ -94,7 +97,7 @@ impl Certificates {
             object: identity.object.clone(),
             problem: format!("cannot be used with the CA in {}: {error}", authority.object),
         })?;
-        Ok((format!("{}/{}", identity.version, authority.version), tls))
+        Ok((format!("{}/{}", identity.version, authority.version), Some(tls)))
     }
 }
 

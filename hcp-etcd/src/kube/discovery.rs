@@ -1,5 +1,7 @@
 //! [`HostedEtcd`]: the members of one hosted cluster's etcd, found from the objects in its control-plane namespace.
 
+mod running;
+mod sources;
 mod stateful_set;
 
 use std::path::PathBuf;
@@ -55,7 +57,7 @@ pub struct HostedEtcd {
     quota: Option<u64>,
     /// `None` for the objects of `HyperShift`.
     certificates: Option<Certificates>,
-    tls: Tls,
+    tls: Option<Tls>,
     user: Option<(String, crate::Secret)>,
     /// The resource versions of the objects that `tls` was read from.
     version: String,
@@ -120,6 +122,15 @@ pub enum KubeError {
     SignerReplaced {
         /// The namespace.
         namespace: String,
+    },
+    /// There are no certificates, and the `StatefulSet` does not declare plain HTTP.
+    #[error(
+        "{object} does not declare plain HTTP for all its clients; give the certificates of a client"
+    )]
+    #[non_exhaustive]
+    NeedsCertificates {
+        /// The `StatefulSet`.
+        object: String,
     },
 }
 
@@ -208,7 +219,7 @@ impl HostedEtcd {
             quota: Layout::of(set, Some(ETCD)).ok().and_then(|layout| layout.quota()),
             certificates: None,
             user: None,
-            tls,
+            tls: Some(tls),
             version,
         })
     }
@@ -255,7 +266,10 @@ impl HostedEtcd {
     pub fn client_of(&self, topology: Topology) -> Result<Client, ClientError> {
         let pods: Api<Pod> = Api::namespaced(self.kube.clone(), &self.namespace);
         let route = Arc::new(PodRoute::new(pods, self.names.container.clone(), self.access));
-        let mut options = ClientOptions::default().with_tls(self.tls.clone()).with_route(route);
+        let mut options = ClientOptions::default().with_route(route);
+        if let Some(tls) = &self.tls {
+            options = options.with_tls(tls.clone());
+        }
         if let Some((name, password)) = &self.user {
             options = options.with_user(name, password.clone());
         }
@@ -291,12 +305,14 @@ impl HostedEtcd {
                 known.0 = Instant::now();
                 let read = match certificates {
                     Some(certificates) => certificates.read(&kube, &namespace).await,
-                    None => read_tls(&kube, &namespace).await,
+                    None => {
+                        read_tls(&kube, &namespace).await.map(|(version, tls)| (version, Some(tls)))
+                    }
                 };
                 let read = read.inspect_err(|error| warn!(%error, "certificates cannot be read"));
                 let (version, tls) = read.ok().filter(|(version, _)| *version != known.1)?;
                 known.1 = version;
-                Some(tls)
+                tls
             };
             renew.boxed()
         }))

@@ -1,13 +1,20 @@
 //! [`Layout`]: the members of any `StatefulSet` of etcd, and the obstacles to their repair. Pure.
 
+mod addresses;
+#[cfg(feature = "backup")]
+mod restore_obstacle;
+#[cfg(feature = "backup")]
+mod restoring;
+
 use std::path::Path;
+use std::sync::Arc;
 
 use k8s_openapi::api::apps::v1::{StatefulSet, StatefulSetSpec};
 use k8s_openapi::api::core::v1::{Container, PersistentVolumeClaim, PodSpec, Service, VolumeMount};
 use kube::ResourceExt as _;
 
-use crate::topology::{EtcdUrl, Topology, TopologyMember};
-
+pub(super) use self::addresses::names_pod;
+use super::environment::{Environment, Sources};
 use super::obstacle::RepairObstacle;
 use super::pod::ETCD;
 use super::settings::Settings;
@@ -23,6 +30,7 @@ pub(super) struct Layout<'a> {
     pub(super) spec: &'a StatefulSetSpec,
     pub(super) pod: &'a PodSpec,
     pub(super) container: &'a Container,
+    sources: Arc<Sources>,
 }
 
 impl<'a> Layout<'a> {
@@ -36,39 +44,12 @@ impl<'a> Layout<'a> {
         let found = pod.containers.iter().find(|container| container.name == name);
         let container =
             found.ok_or_else(|| format!("has no container {name}; name the one with etcd"))?;
-        Ok(Self { set, spec, pod, container })
+        Ok(Self { set, spec, pod, container, sources: Arc::default() })
     }
 
-    /// Returns one member for each entry of `--initial-cluster`. An error is the problem.
-    pub(super) fn topology(&self) -> Result<Topology, String> {
-        let settings = self.any_settings();
-        let members = settings.get("initial-cluster").filter(|list| !list.contains('$'));
-        let members =
-            members.ok_or("has no readable --initial-cluster; write it into the template")?;
-        let members = members.split(',').map(|entry| self.member(entry));
-        Topology::new(members.collect::<Result<Vec<_>, _>>()?)
-            .map_err(|error| format!("has unusable members: {error}"))
-    }
-
-    fn member(&self, entry: &str) -> Result<TopologyMember, String> {
-        let (name, peer_url) = entry.split_once('=').unwrap_or((entry, ""));
-        if !self.pods().contains(&name.to_owned()) {
-            return Err(format!(
-                "has no pod {name}, which --initial-cluster names; each member must have the name of its pod"
-            ));
-        }
-        let settings = self.settings(name);
-        let urls = settings.get("advertise-client-urls").unwrap_or_default().split(',');
-        // The route to a pod needs its name, and TLS proves that the right pod has answered.
-        let is_usable = |url: &EtcdUrl| url.is_tls() && url.host().split('.').next() == Some(name);
-        let url = urls.filter_map(|url| url.parse().ok()).find(is_usable).ok_or_else(|| {
-            format!(
-                "has no client URL of the form https://{name}.SERVICE…:PORT in --advertise-client-urls; \
-                 add one, or reach the members by their endpoints"
-            )
-        })?;
-        TopologyMember::parse(name, &url.to_string(), peer_url)
-            .map_err(|error| format!("has unusable members: {error}"))
+    /// Adds the objects from which the container takes variables.
+    pub(super) fn with_sources(self, sources: &Arc<Sources>) -> Self {
+        Self { sources: Arc::clone(sources), ..self }
     }
 
     /// Returns the template of the claim on which the data directory lies.
@@ -86,9 +67,12 @@ impl<'a> Layout<'a> {
     }
 
     pub(super) fn data_mount(&self) -> Option<&'a VolumeMount> {
-        let directory = self.data_dir(self.pods().first().map_or("", String::as_str))?;
+        self.mount_around(&self.data_dir(self.pods().first().map_or("", String::as_str))?)
+    }
+
+    fn mount_around(&self, directory: &str) -> Option<&'a VolumeMount> {
         let mounts = self.container.volume_mounts.iter().flatten();
-        let around = mounts.filter(|mount| Path::new(&directory).starts_with(&mount.mount_path));
+        let around = mounts.filter(|mount| Path::new(directory).starts_with(&mount.mount_path));
         around.max_by_key(|mount| mount.mount_path.len())
     }
 
@@ -100,8 +84,8 @@ impl<'a> Layout<'a> {
             Some("0") => Some(DEFAULT),
             Some(text) => text.parse().ok(),
             None => {
-                let has_others =
-                    self.container.env_from.is_some() || settings.get("config-file").is_some();
+                let has_others = !settings.environment.unread.is_empty()
+                    || settings.get("config-file").is_some();
                 (settings.starts_only_etcd() && !has_others).then_some(DEFAULT)
             }
         }
@@ -117,7 +101,8 @@ impl<'a> Layout<'a> {
         let mut found = self.obstacles_to_joining();
         let owners = self.set.owner_references();
         if let Some(owner) = owners.iter().find(|owner| owner.controller == Some(true)) {
-            found.push(RepairObstacle::Operator { kind: owner.kind.clone() });
+            // A status shows only the first obstacle, and nobody should edit an operator's template.
+            found.insert(0, RepairObstacle::Operator { kind: owner.kind.clone() });
         }
         if self.is_ordered() && !self.needs_joining_pod() {
             found.push(RepairObstacle::OrderedPods);
@@ -188,7 +173,9 @@ impl<'a> Layout<'a> {
     }
 
     fn starts_new_cluster(&self) -> bool {
-        self.any_settings().get("initial-cluster-state") != Some("existing")
+        // A ConfigMap may have another state by the time that the new pod starts.
+        let template = Self { sources: Arc::default(), ..*self };
+        template.any_settings().get("initial-cluster-state") != Some("existing")
     }
 
     pub(super) fn is_ordered(&self) -> bool {
@@ -212,11 +199,15 @@ impl<'a> Layout<'a> {
     }
 
     fn settings(&self, pod: &str) -> Settings {
-        Settings::of(self.container, &self.set.namespace().unwrap_or_default(), pod)
+        self.settings_of(self.container, pod)
+    }
+
+    pub(super) fn settings_of(&self, container: &Container, pod: &str) -> Settings {
+        Settings::of(container, Environment::of(self.set, pod, container, &self.sources))
     }
 
     /// Returns the settings for questions that all pods answer alike.
-    fn any_settings(&self) -> Settings {
+    pub(super) fn any_settings(&self) -> Settings {
         self.settings(self.pods().first().map_or("", String::as_str))
     }
 }
@@ -230,6 +221,7 @@ mod tests {
     use serde_json::{Value, from_value, json};
 
     use super::*;
+    use crate::topology::TopologyMember;
 
     const CONTAINER: &str = "/spec/template/spec/containers/0";
     const FLAGS: &str = "--data-dir /var/run/kv/data --initial-cluster-state=existing \\\n \
@@ -284,6 +276,25 @@ mod tests {
     }
 
     #[test]
+    fn plain_http_is_only_used_if_every_client_url_says_so() {
+        for (listen, advertise, has_tls, expected) in [
+            ("", "http://${HOSTNAME}.a:1", Some(false), "http://kv-0.a:1"),
+            ("http://0.0.0.0:1", "http://$(POD_IP):1", Some(false), "http://kv-0.peers.db.svc:1"),
+            ("https://0.0.0.0:1", "https://service:443", Some(true), "https://kv-0.peers.db.svc:1"),
+            ("https://[::]:2", "http://${HOSTNAME}.a:1", Some(true), "https://kv-0.peers.db.svc:2"),
+            ("http://localhost:1,$MORE", "", None, "https://kv-0.peers.db.svc:2379"),
+            ("", "", None, "https://kv-0.peers.db.svc:2379"),
+        ] {
+            let line =
+                format!("etcd --listen-client-urls={listen} --advertise-client-urls={advertise}");
+            let set = set_with("C/command/2", json!(line));
+            let layout = Layout::of(&set, None).unwrap();
+            assert_eq!(layout.has_tls(), has_tls, "{line}");
+            assert_eq!(layout.topology().unwrap().members()[0].client_url.to_string(), expected);
+        }
+    }
+
+    #[test]
     fn members_that_cannot_be_found_are_named() {
         let from_map = json!({ "configMapKeyRef": { "name": "kv", "key": "members" } });
         for (pointer, value, expected) in [
@@ -292,11 +303,6 @@ mod tests {
                 "C/env/2",
                 json!({ "name": "ETCD_INITIAL_CLUSTER", "valueFrom": from_map }),
                 "no readable",
-            ),
-            (
-                "C/command/2",
-                json!("etcd --advertise-client-urls=http://${HOSTNAME}.peers:2379"),
-                "https://kv-0.",
             ),
         ] {
             let problem =

@@ -89,9 +89,10 @@ impl PodMembers {
         Ok(Some((set, service)))
     }
 
-    fn layout<'a>(&self, set: &'a StatefulSet) -> Result<Layout<'a>, KubeError> {
+    pub(super) fn layout<'a>(&self, set: &'a StatefulSet) -> Result<Layout<'a>, KubeError> {
         let object = format!("StatefulSet {}/{}", self.namespace, self.names.set);
         Layout::of(set, Some(&self.names.container))
+            .map(|layout| layout.with_sources(&self.names.sources))
             .map_err(|problem| KubeError::Unsuitable { object, problem })
     }
 

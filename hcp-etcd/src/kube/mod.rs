@@ -32,6 +32,7 @@
 mod access;
 mod certificates;
 mod discovery;
+mod environment;
 mod join;
 mod layout;
 mod lease;

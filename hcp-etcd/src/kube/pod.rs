@@ -1,6 +1,10 @@
 //! Reads the state of etcd from its pod.
 
+use std::sync::Arc;
+
 use k8s_openapi::api::core::v1::{ContainerStatus, Pod};
+
+use super::environment::Sources;
 
 /// The name of the `StatefulSet` that `HyperShift` makes, and of the container in its pods.
 pub(super) const ETCD: &str = "etcd";
@@ -14,12 +18,20 @@ pub(super) struct Names {
     pub(super) claim: String,
     /// `true` if `HyperShift` runs the members.
     pub(super) is_hosted: bool,
+    /// The objects with the variables of etcd, as they were when the members were found.
+    pub(super) sources: Arc<Sources>,
 }
 
 impl Names {
     pub(super) fn hosted() -> Self {
         let claim = "data".to_owned();
-        Self { set: ETCD.to_owned(), container: ETCD.to_owned(), claim, is_hosted: true }
+        Self {
+            set: ETCD.to_owned(),
+            container: ETCD.to_owned(),
+            claim,
+            is_hosted: true,
+            sources: Arc::default(),
+        }
     }
 }
 

@@ -240,7 +240,7 @@ impl SetRestore {
     }
 
     fn layout(&self) -> Result<Layout<'_>, SetRestoreError> {
-        Layout::of(&self.set, Some(&self.etcd.names.container)).map_err(SetRestoreError::Stalled)
+        Ok(self.etcd.members().layout(&self.set)?)
     }
 }
 
@@ -265,6 +265,12 @@ impl fmt::Display for SetRestore {
         self.findings.fmt(f)?;
         for member in &self.silent {
             writeln!(f, "warning: {member} does not answer, so it is not checked for newer data")?;
+        }
+        if self.layout().is_ok_and(|layout| layout.may_leave_on_stop()) {
+            writeln!(
+                f,
+                "warning: the preStop hook may remove members from the old cluster; once the members stop, finish the restore instead of cancelling it"
+            )?;
         }
         for (number, phase) in (1..).zip(RestorePhase::ALL) {
             writeln!(f, "  {number}. {phase}")?;

@@ -2,8 +2,8 @@
 
 use k8s_openapi::api::core::v1::Container;
 
-/// Stands for a value that is not in the template, such as one of a ConfigMap.
-const UNKNOWN: &str = "$(?)";
+use super::environment::Environment;
+
 /// The flags with which a shell runs its next argument.
 const SCRIPT_FLAGS: [&str; 3] = ["-c", "-ec", "-ce"];
 
@@ -11,33 +11,19 @@ const SCRIPT_FLAGS: [&str; 3] = ["-c", "-ec", "-ce"];
 pub(super) struct Settings {
     /// The command and its arguments. A script is split into words.
     words: Vec<String>,
-    variables: Vec<(String, String)>,
+    pub(super) environment: Environment,
 }
 
 impl Settings {
-    pub(super) fn of(container: &Container, namespace: &str, pod: &str) -> Self {
-        let mut variables = vec![("HOSTNAME".to_owned(), pod.to_owned())];
-        for variable in container.env.iter().flatten() {
-            let field = variable.value_from.as_ref().map(|source| {
-                source.field_ref.as_ref().map_or("", |field| field.field_path.as_str())
-            });
-            let value = match field {
-                None => expand(variable.value.as_deref().unwrap_or_default(), &variables),
-                Some("metadata.name") => pod.to_owned(),
-                Some("metadata.namespace") => namespace.to_owned(),
-                Some(_) => UNKNOWN.to_owned(),
-            };
-            variables.retain(|(name, _)| *name != variable.name);
-            variables.push((variable.name.clone(), value));
-        }
+    pub(super) fn of(container: &Container, environment: Environment) -> Self {
         let line = container.command.iter().chain(&container.args).flatten();
         // A shell does not pass the arguments after its script to etcd.
         let script = line.clone().position(|word| SCRIPT_FLAGS.contains(&word.as_str()));
         let line = line.take(script.map_or(usize::MAX, |flag| flag + 2));
-        let line = line.map(|word| expand(word, &variables)).collect::<Vec<_>>().join(" ");
+        let line = line.map(|word| environment.expand(word)).collect::<Vec<_>>().join(" ");
         // In a script, a line break ends a command, as a semicolon does.
         let line = line.replace("\\\n", " ").trim().replace('\n', " ; ").replace(['"', '\''], "");
-        Self { words: line.split_whitespace().map(str::to_owned).collect(), variables }
+        Self { words: line.split_whitespace().map(str::to_owned).collect(), environment }
     }
 
     /// Returns the value of a flag such as `data-dir`, or else that of its variable.
@@ -52,26 +38,38 @@ impl Settings {
             }
         });
         let variable = format!("ETCD_{}", flag.to_uppercase().replace('-', "_"));
-        let from_variable = self.variables.iter().find(|(name, _)| *name == variable);
-        let value = from_flag.or_else(|| from_variable.map(|(_, value)| value.as_str()));
+        let value =
+            from_flag.or_else(|| self.environment.variables.get(&variable).map(String::as_str));
         value.filter(|value| !value.is_empty())
     }
 
     /// Returns `true` if the container starts etcd and nothing else, perhaps through a shell.
     pub(super) fn starts_only_etcd(&self) -> bool {
-        let is_wrapper =
-            |word: &&str| ["sh", "bash", "exec"].contains(word) || SCRIPT_FLAGS.contains(word);
-        let mut programs = self.words.iter().filter_map(|word| word.rsplit('/').next());
         // A variable may hide flags, and a comment may show flags that do not count.
         let is_script =
             |word: &String| word.contains([';', '&', '|', '`']) || word.starts_with(['$', '#']);
-        programs.find(|word| !is_wrapper(word)) == Some("etcd") && !self.words.iter().any(is_script)
+        program(&self.words) == Some("etcd") && !self.words.iter().any(is_script)
+    }
+
+    /// Returns `true` if the image alone decides what the container runs.
+    #[cfg(feature = "backup")]
+    pub(super) const fn runs_entry_point(&self) -> bool {
+        self.words.is_empty()
+    }
+
+    /// Returns `true` if the container only creates directories, and changes owners or modes.
+    #[cfg(feature = "backup")]
+    pub(super) fn only_prepares_directories(&self) -> bool {
+        let is_literal = |word: &String| !word.contains([';', '&', '|', '`', '$', '<', '>', '(']);
+        self.words.split(|word| word == ";" || word == "&&").all(|command| {
+            matches!(program(command), Some("mkdir" | "chown" | "chmod"))
+                && command.iter().all(is_literal)
+        })
     }
 }
 
-/// Replaces variables, as Kubernetes does with `$(NAME)`, and a shell with `${NAME}`.
-fn expand(text: &str, variables: &[(String, String)]) -> String {
-    variables.iter().fold(text.to_owned(), |text, (name, value)| {
-        text.replace(&format!("$({name})"), value).replace(&format!("${{{name}}}"), value)
-    })
+/// Returns the program of a command, without its directory and without a shell around it.
+fn program(command: &[String]) -> Option<&str> {
+    let mut names = command.iter().filter_map(|word| word.rsplit('/').next());
+    names.find(|name| !["sh", "bash", "exec"].contains(name) && !SCRIPT_FLAGS.contains(name))
 }

@@ -1,12 +1,15 @@
 //! The etcd of a `StatefulSet` that `HyperShift` has not made.
 
+use std::sync::Arc;
+
 use k8s_openapi::api::apps::v1::StatefulSet;
 use kube::{Api, Client as KubeClient, ResourceExt};
 
-use crate::Secret;
+use crate::kube::environment::Sources;
 use crate::kube::layout::Layout;
 use crate::kube::pod::Names;
 use crate::kube::{Access, Certificates, RepairObstacle};
+use crate::{ManualPage, Secret};
 
 use super::{HostedEtcd, KubeError, answer};
 
@@ -25,6 +28,8 @@ pub struct StatefulSetConfig {
     pub certificates: Certificates,
     /// The name and the password of a user of etcd, if clients must log in.
     pub user: Option<(String, Secret)>,
+    /// The way to the members, also while they are being found. The default is [`Access::Auto`].
+    pub access: Access,
 }
 
 impl StatefulSetConfig {
@@ -41,12 +46,16 @@ impl StatefulSetConfig {
             container: None,
             certificates,
             user: None,
+            access: Access::Auto,
         }
     }
 }
 
 impl HostedEtcd {
-    /// Finds the etcd of any `StatefulSet` whose members have the names of their pods, and use TLS.
+    /// Finds the etcd of any `StatefulSet`.
+    ///
+    /// The members come from `--initial-cluster`, with the variables that the kubelet would set. If
+    /// the template does not show the members, a running pod is asked.
     ///
     /// Its executor leaves all members alone while there are
     /// [`repair_obstacles`](Self::repair_obstacles). The logbook is the Lease `hcp-etcd-NAME`, or
@@ -76,43 +85,72 @@ impl HostedEtcd {
         client: &KubeClient,
         config: &StatefulSetConfig,
     ) -> Result<Self, KubeError> {
-        let StatefulSetConfig { namespace, name, container, certificates, user } = config;
+        Box::pin(Self::read_set(client, config)).await
+    }
+
+    async fn read_set(client: &KubeClient, config: &StatefulSetConfig) -> Result<Self, KubeError> {
+        let StatefulSetConfig { namespace, name, container, certificates, user, access } = config;
         let object = format!("StatefulSet {namespace}/{name}");
         let sets: Api<StatefulSet> = Api::namespaced(client.clone(), namespace);
         let set = answer(format!("get {object}"), sets.get(name)).await?;
         let unsuitable = |problem| KubeError::Unsuitable { object: object.clone(), problem };
         let layout = Layout::of(&set, container.as_deref()).map_err(unsuitable)?;
-        let topology = layout.topology().map_err(unsuitable)?;
+        let sources = Arc::new(Sources::read(client, namespace, layout.container).await?);
+        let layout = layout.with_sources(&sources);
+        let guesses = layout.guesses();
+        let Some(guess) = guesses.first().cloned() else {
+            return Err(unsuitable(format!(
+                "is scaled to zero; run `kubectl scale -n {namespace} statefulset/{name} --replicas=N` with the number of members"
+            )));
+        };
+        check_scheme(&layout, certificates, object.clone())?;
         let names = Names {
             set: name.clone(),
             container: layout.container.name.clone(),
             claim: layout.claim().map(ResourceExt::name_any).unwrap_or_default(),
             is_hosted: false,
+            sources,
         };
         let (version, tls) = certificates.read(client, namespace).await?;
-        Ok(Self {
+        let etcd = Self {
             kube: client.clone(),
             namespace: namespace.clone(),
-            topology: topology.with_name(format!("{namespace}/{name}")),
-            access: Access::Auto,
+            topology: guess,
+            access: *access,
             names,
             quota: layout.quota(),
             certificates: Some(certificates.clone()),
             tls,
             user: user.clone(),
             version,
-        })
+        };
+        let topology = match layout.topology() {
+            Ok(declared) => declared,
+            Err(problem) => etcd.ask_pods(guesses).await.map_err(|why| {
+                let page = ManualPage("LAYOUTS");
+                unsuitable(format!("{problem}, and {why}; if no member can start, follow \"Restore by hand\" in {page}"))
+            })?,
+        };
+        Ok(Self { topology: topology.with_name(format!("{namespace}/{name}")), ..etcd })
     }
 
-    /// Returns a copy with the members that the `StatefulSet` declares now, if they can be read.
+    /// Returns a copy with the members that the `StatefulSet` has now, if they can be read.
     #[cfg(all(feature = "backup", feature = "metrics"))]
     pub(crate) async fn rescaled(&self) -> Self {
-        let sets: Api<StatefulSet> = Api::namespaced(self.kube.clone(), &self.namespace);
-        let set = answer("get the StatefulSet", sets.get(&self.names.set)).await.ok();
-        let declared =
-            set.and_then(|set| Layout::of(&set, Some(&self.names.container)).ok()?.topology().ok());
-        let topology =
-            declared.map_or_else(|| self.topology.clone(), |it| it.with_name(self.topology.name()));
+        let given = || self.tls.clone().map_or(Certificates::None, Certificates::Given);
+        let config = StatefulSetConfig {
+            namespace: self.namespace.clone(),
+            name: self.names.set.clone(),
+            container: Some(self.names.container.clone()),
+            certificates: self.certificates.clone().unwrap_or_else(given),
+            user: self.user.clone(),
+            access: self.access,
+        };
+        let found = Self::of_stateful_set(&self.kube, &config).await;
+        let topology = found.map_or_else(
+            |_| self.topology.clone(),
+            |it| it.topology.with_name(self.topology.name()),
+        );
         Self { topology, ..self.clone() }
     }
 
@@ -125,4 +163,25 @@ impl HostedEtcd {
         let obstacles = members.obstacles().await?;
         if obstacles.is_empty() { members.missing_permissions().await } else { Ok(obstacles) }
     }
+}
+
+/// The caller and the template must agree on plain HTTP, so that neither can switch TLS off alone.
+fn check_scheme(
+    layout: &Layout<'_>,
+    certificates: &Certificates,
+    object: String,
+) -> Result<(), KubeError> {
+    let has_certificates = !matches!(certificates, Certificates::None);
+    let unread = layout.any_settings().environment.unread;
+    let problem = match (layout.has_tls(), has_certificates, unread.first()) {
+        (Some(false), false, _) | (Some(true) | None, true, _) => return Ok(()),
+        (Some(false), true, _) => {
+            "serves its clients without TLS; leave out the certificates".to_owned()
+        }
+        (None, false, Some(source)) => format!(
+            "takes variables from the {source}, which cannot be read; create the {source}, or allow `get` for it"
+        ),
+        (_, false, _) => return Err(KubeError::NeedsCertificates { object }),
+    };
+    Err(KubeError::Unsuitable { object, problem })
 }

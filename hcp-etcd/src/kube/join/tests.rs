@@ -4,7 +4,6 @@ use serde_json::{Value, from_value};
 
 use super::*;
 use crate::kube::RepairObstacle;
-use crate::kube::settings::Settings;
 
 const KAMAJI: &str = include_str!("../../../tests/data/charts/kamaji.yaml");
 const VCLUSTER: &str = include_str!("../../../tests/data/charts/vcluster.yaml");
@@ -91,7 +90,7 @@ fn a_joining_pod_has_the_state_existing_and_belongs_to_the_set() {
         let (mut set, _) = installed(chart);
         let layout = Layout::of(&set, None).unwrap();
         let pod = joining_pod(&layout, "kv-1", "old").unwrap();
-        let settings = Settings::of(&pod.spec.as_ref().unwrap().containers[0], "db", "kv-1");
+        let settings = layout.settings_of(&pod.spec.as_ref().unwrap().containers[0], "kv-1");
         assert_eq!(settings.get("initial-cluster-state"), Some("existing"));
         assert_eq!(claim_to_replace(&pod), Some("old"));
         assert_eq!(pod.labels()["controller-revision-hash"], "kv-a");

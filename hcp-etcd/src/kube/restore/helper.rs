@@ -34,11 +34,15 @@ while :; do sleep 1 & wait; done"#;
 pub(super) const SWAP: &str = r#"if [ "$(cat "$DATA/member/$MARK" 2>/dev/null)" != "$TOKEN" ]; then
     printf %s "$TOKEN" >"$WORK/data/member/$MARK"
     sync
+    for old in "${WAL:-}" ${STALE:-}; do
+        if [ -e "$old" ]; then mkdir -p "$DATA/member"; mv "$old" "$DATA/member/"; fi
+    done
     number=1
     while [ -e "$DATA/member.old-$number" ]; do number=$((number + 1)); done
     if [ -e "$DATA/member" ]; then mv "$DATA/member" "$DATA/member.old-$number"; fi
     mv "$WORK/data/member" "$DATA/member"
 fi
+if [ -n "${WAL:-}" ] && [ ! -e "$WAL" ]; then mkdir -p "${WAL%/*}"; mv "$DATA/member/wal" "$WAL"; fi
 sync"#;
 
 /// The state of a helper pod.
@@ -84,14 +88,22 @@ impl SetRestore {
             ))
         };
         let (data, mount) =
-            layout.data_dir(member).zip(layout.data_mount()).ok_or_else(unreadable)?;
+            layout.data_dir(member).zip(layout.data_mount_of(member)).ok_or_else(unreadable)?;
         let (run, set, work) =
             (&self.journal.run, layout.set.name_any(), format!("{data}/restoring-hcp"));
         let (_, peer_url) =
             run.members.iter().find(|(name, _)| name.as_str() == member).ok_or_else(unreadable)?;
-        let variables =
-            [("DATA", &*data), ("WORK", &work), ("MARK", MARK), ("TOKEN", &run.token())]
-                .map(|(name, value)| json!({ "name": name, "value": value }));
+        let wal = layout.wal_dir(member).unwrap_or_default();
+        let stale = layout.stale_files().join(" ");
+        let variables = [
+            ("DATA", &*data),
+            ("WORK", &work),
+            ("WAL", &wal),
+            ("STALE", &stale),
+            ("MARK", MARK),
+            ("TOKEN", &run.token()),
+        ]
+        .map(|(name, value)| json!({ "name": name, "value": value }));
         let container = |name: &str, image: Option<&str>, command: Value| {
             json!({
                 "name": name, "image": image, "command": command, "env": variables, "volumeMounts": [mount],

@@ -1,0 +1,64 @@
+//! [`RestoreObstacle`]: the reasons why a `StatefulSet` is not restored in place, and their remedies.
+
+use kube::ResourceExt as _;
+
+use super::Layout;
+use crate::ManualPage;
+use crate::kube::RepairObstacle;
+use crate::kube::environment::Source;
+use crate::kube::obstacle::RECREATE;
+
+/// With this strategy, a change of the template restarts no member.
+const ON_DELETE: &str = r#"{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null}}}"#;
+
+/// A property of a `StatefulSet` with which its pods might not start from restored data.
+#[derive(Debug, PartialEq, Eq)]
+pub(in crate::kube) enum RestoreObstacle {
+    Unread(Source),
+    Script,
+    Setting(String),
+    InitContainer(String),
+    /// The kind of the owner.
+    Operator(String),
+    DisasterRecovery,
+    NoClaim,
+    OrderedPods,
+    UnknownPath,
+    UnknownMembers,
+    AsForRepair(RepairObstacle),
+}
+
+impl RestoreObstacle {
+    /// Returns the reason and the remedy.
+    pub(in crate::kube) fn explain(&self, layout: &Layout<'_>) -> String {
+        let by_hand = format!("follow \"Restore by hand\" in {}", ManualPage("LAYOUTS"));
+        let namespace = layout.set.namespace().unwrap_or_default();
+        let set = format!("-n {namespace} statefulset/{}", layout.set.name_any());
+        match self {
+            Self::Unread(source) => format!("the {source} of envFrom cannot be read; create the {source}, or allow `get` for it"),
+            Self::Script => format!("a script or an unknown image starts etcd, and may change the data; {by_hand}"),
+            Self::Setting(name) => format!("with {name}, etcd may not start from the restored data; {by_hand}"),
+            Self::InitContainer(name) => format!("the init container {name} may change the restored data; {by_hand}"),
+            Self::Operator(kind) => format!(
+                "the operator of {kind} owns the StatefulSet, and may act during the restore; scale the operator's \
+                 Deployment to zero, and {by_hand}"
+            ),
+            Self::DisasterRecovery => format!(
+                "with ETCD_DISASTER_RECOVERY, Bitnami's start script would erase the restored and the old data; run \
+                 `kubectl patch {set} -p '{ON_DELETE}'` and `kubectl set env {set} -c {} ETCD_DISASTER_RECOVERY=no`, \
+                 which restart no pod, and undo both changes after the restore",
+                layout.container.name
+            ),
+            Self::NoClaim => "--data-dir is not on a volume of volumeClaimTemplates, so a new pod may lose the data; install \
+                              etcd with persistent volume claims, and restore into the new StatefulSet"
+                .to_owned(),
+            Self::OrderedPods => format!(
+                "the first pod may not get ready without the other pods, which wait for it; {RECREATE} with \
+                 podManagementPolicy Parallel"
+            ),
+            Self::UnknownPath => format!("the template does not show the path of --data-dir; {by_hand}"),
+            Self::UnknownMembers => format!("the template has no --initial-cluster with the names of the pods; {by_hand}"),
+            Self::AsForRepair(obstacle) => obstacle.to_string(),
+        }
+    }
+}
