@@ -24,9 +24,10 @@ use self::continuous::{Fold, Record};
 use self::decisions::{Accept, Prune};
 use self::files::{Export, Import};
 use self::upkeep::{Delete, Verify};
-use crate::cluster::{ClusterArg, Connection, Id, Kube, Route};
+use crate::cluster::{ClusterArg, Connection, Id, Kube};
 use crate::consent::Consent;
-use crate::endpoints::{Credentials, Endpoints, has_variables};
+use crate::endpoints::{Endpoints, has_variables};
+use crate::etcd::target::Place;
 use crate::events::Events;
 use crate::exit::Exit;
 use crate::hints::with_hints;
@@ -40,10 +41,11 @@ use crate::store::{Store, compare_settings, find_or_fold, with_programs};
 pub(crate) enum Command {
     /// Take a backup, and verify it
     ///
-    /// With --endpoints, CLUSTER is any name for the store [default: etcd/CLUSTER-ID].
+    /// With --endpoints or --statefulset, CLUSTER is any name for the store. With --endpoints, the default is etcd/CLUSTER-ID.
     #[command(mut_group("Selection", |group| group.required(false)))]
     #[command(mut_arg("cluster", |name| if has_variables() { name } else { name.required_unless_present_any(["selector", "endpoints"]) }))]
     #[command(mut_arg("endpoints", |flag| flag.conflicts_with_all(["selector", "whole"])))]
+    #[command(mut_arg("statefulset", |flag| flag.requires("cluster").conflicts_with_all(["selector", "whole", "endpoints"])))]
     Take {
         #[command(flatten)]
         clusters: Selection,
@@ -51,11 +53,9 @@ pub(crate) enum Command {
         #[arg(long, conflicts_with = "access")]
         whole: bool,
         #[command(flatten)]
-        route: Route,
-        #[command(flatten)]
         endpoints: Endpoints,
         #[command(flatten)]
-        credentials: Credentials,
+        place: Place,
         #[command(flatten)]
         store: Store,
     },
@@ -124,18 +124,29 @@ pub(crate) struct Save {
 impl Command {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
         match self {
-            Self::Take { clusters, whole, route, endpoints, credentials, store } => {
+            Self::Take { clusters, whole, endpoints, place, store } => {
                 if whole {
                     store.require_recipients()?;
                 }
                 let is_free = clusters.name().is_some_and(|name| kube.is_free_name(name));
-                let endpoints = endpoints.or_variables(whole || clusters.is_given() && !is_free);
-                if let Some(client) = endpoints.connect(&credentials).await? {
-                    let name = clusters.name().map(|name| kube.stored_name(name)).transpose()?;
+                let endpoints = endpoints.or_variables(
+                    whole || place.is_stateful_set() || clusters.is_given() && !is_free,
+                );
+                let of_set = Box::pin(place.client(kube)).await?;
+                if let Some(client) = endpoints.connect(&place.credentials).await?.or(of_set) {
+                    // As for `etcd protect` and `etcd restore`, -n only belongs to the StatefulSet.
+                    let stored = |name: &str| {
+                        if place.is_stateful_set() {
+                            Ok(name.to_owned())
+                        } else {
+                            kube.stored_name(name)
+                        }
+                    };
+                    let name = clusters.name().map(stored).transpose()?;
                     let name = name.as_deref().unwrap_or_else(|| client.topology().name());
                     return take_any(&client, name, &store.create()?).await?.show(output);
                 }
-                credentials.check_unused()?;
+                place.credentials.check_unused()?;
                 let (clusters, store) = (clusters.find(kube).await?, store.create()?);
                 let management = kube.connect().await?;
                 note(format!("management cluster: {management}"));
@@ -146,7 +157,7 @@ impl Command {
                     let backup = if whole {
                         back_up_cluster(&management.client, &name, &store).await?
                     } else {
-                        let access = route.access();
+                        let access = place.route.access();
                         let name = cluster.cluster()?;
                         let taken = back_up_etcd(&management.client, &name, &store, access).await;
                         taken

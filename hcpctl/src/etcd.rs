@@ -6,7 +6,7 @@ mod next;
 mod protect;
 mod restore;
 mod status;
-mod target;
+pub(crate) mod target;
 
 use std::path::PathBuf;
 use std::time::Duration;

@@ -1,7 +1,8 @@
 //! The flags that choose an etcd on Kubernetes: that of a hosted cluster, or any `StatefulSet`.
 
 use anyhow::{Context as _, Result};
-use hcp::etcd::kube::{Certificates, HostedEtcd, SecretKeys, StatefulSetConfig};
+use hcp::etcd::Client;
+use hcp::etcd::kube::{Certificates, HostedEtcd, KubeError, SecretKeys, StatefulSetConfig};
 
 use crate::cluster::{Connection, Id, Kube, Route};
 use crate::endpoints::Credentials;
@@ -13,9 +14,9 @@ const HEADING: &str = "Any etcd";
 
 /// The flags beside the name of a hosted cluster.
 #[derive(clap::Args)]
-pub(super) struct Place {
+pub(crate) struct Place {
     #[command(flatten)]
-    route: Route,
+    pub(crate) route: Route,
     /// A StatefulSet of etcd instead of a hosted cluster: NAMESPACE/NAME, or NAME with -n
     #[arg(long, value_name = "NAME", help_heading = HEADING)]
     statefulset: Option<String>,
@@ -39,7 +40,7 @@ pub(super) struct Place {
     #[arg(long, value_name = "KEY", requires = "tls_secret", conflicts_with = "cacert", help_heading = HEADING)]
     tls_key_name: Option<String>,
     #[command(flatten)]
-    pub(super) credentials: Credentials,
+    pub(crate) credentials: Credentials,
 }
 
 /// One etcd on Kubernetes.
@@ -70,7 +71,7 @@ impl Target {
 }
 
 impl Place {
-    pub(super) const fn is_stateful_set(&self) -> bool {
+    pub(crate) const fn is_stateful_set(&self) -> bool {
         self.statefulset.is_some()
     }
 
@@ -102,19 +103,27 @@ impl Place {
                 }
             }
             (None, Some(tls)) => Certificates::Given(tls),
-            (None, None) => {
-                let remedy = "--statefulset needs --tls-secret, or --cacert with --cert and --key";
-                return Err(Exit::Usage.because(remedy));
-            }
+            (None, None) => Certificates::None,
         };
         let mut config = StatefulSetConfig::new(&set.namespace, &set.name, certificates);
         config.container.clone_from(&self.container);
+        config.access = self.route.access();
         config.user = self.credentials.user()?;
         let management = kube.connect().await?;
         let etcd = HostedEtcd::of_stateful_set(&management.client, &config).await;
+        if let Err(error @ KubeError::NeedsCertificates { .. }) = &etcd {
+            return Err(Exit::Usage.because(format!(
+                "{error}\n  hint: add --tls-secret, or --cacert with --cert and --key\n  hint: if only a script or a file sets plain HTTP, use --endpoints"
+            )));
+        }
         let etcd = etcd.with_context(|| format!("cannot use the etcd of {set} on {management}"))?;
         let subject = Subject::StatefulSet { name: set.to_string(), flags: self.words() };
-        Ok(Some((management, etcd.with_access(self.route.access()), subject)))
+        Ok(Some((management, etcd, subject)))
+    }
+
+    /// Returns a client of the `StatefulSet`, or `None` without `--statefulset`.
+    pub(crate) async fn client(&self, kube: &Kube) -> Result<Option<Client>> {
+        Ok(self.stateful_set(kube).await?.map(|(_, etcd, _)| etcd.client()).transpose()?)
     }
 
     /// Refuses the flags of a `StatefulSet` if there is none.

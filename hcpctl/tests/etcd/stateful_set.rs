@@ -180,6 +180,7 @@ async fn a_stateful_set_with_other_names_is_refused_repaired_and_accepted() {
     );
     run(&format!("status {TARGET}"), 0);
 
+    assert!(run("status --statefulset clusters-prod/kv", 2).contains("--tls-secret"));
     copy_certificates(&env).await;
     let status = "status --statefulset clusters-prod/kv --tls-secret renamed";
     assert!(run(status, 3).contains("has only [cert.pem, key.pem, root.pem]"));
