@@ -4,14 +4,15 @@
 //!
 //! | task | use |
 //! | --- | --- |
+//! | check the skew of two versions | [`version::check_skew`] |
 //! | check upgrades, plan their steps, and prove that a rollout is finished | [`upgrade`] |
 //! | pause hosted clusters, and prove that their operators stand still | [`pause`] |
-//! | validate identity providers | [`oauth`] |
-//! | validate feature sets and node pools | [`features`], [`platform`] |
-//! | compare, mirror and read release images | [`release`] |
-//! | read files and directories; write YAML | [`input`], [`yaml`] |
+//! | validate identity providers | [`oauth::validate`] |
+//! | validate feature sets and node pools | [`features::check`], [`platform::check_node_pool`] |
+//! | compare, mirror and read release images | [`release::ImageRef`], `release::read_release` |
+//! | read files and directories; write YAML | [`input`], [`yaml::to_string`] |
 //! | use the custom resources and their definitions | [`api`] |
-//! | check the skew of two versions; read conditions | [`version`], [`conditions`] |
+//! | read conditions | [`conditions::find`] |
 //!
 //! Every check returns a [`Report`] of [`Finding`]s. A finding names the place, the broken [`Rule`] and the remedy.
 //!
@@ -23,7 +24,7 @@
 //! use hcp_core::upgrade::{Fleet, Release, UpgradePolicy};
 //!
 //! # let now = "2026-03-01T12:00:00Z".parse()?;
-//! # let text = include_str!("../../examples/data/preflight.yaml");
+//! # let text = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/data/preflight.yaml"));
 //! let fleet = Fleet::from_yaml(text)?; // or Fleet::read(&client).await?
 //! let target = Release::new("4.17.12", "quay.io/openshift-release-dev/ocp-release:4.17.12-x86_64")?;
 //! for cluster in fleet.clusters() {

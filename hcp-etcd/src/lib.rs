@@ -21,7 +21,7 @@
 //! use hcp_etcd::recovery::{RecoveryPolicy, plan};
 //! use hcp_etcd::{DiagnosisPolicy, History, Observation, diagnose};
 //!
-//! let json = include_str!("../tests/data/one-member-lost.json");
+//! let json = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/examples/data/one-member-lost.json"));
 //! let observation: Observation = serde_json::from_str(json)?;
 //! let now = observation.at;
 //!

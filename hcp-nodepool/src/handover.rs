@@ -10,6 +10,16 @@ use crate::rollout::{Amount, STRATEGY, Strategy, StrategyError, Update};
 use crate::scale::REPLICAS;
 
 /// Two merge patches of a `NodePool`. Neither makes a node outdated.
+///
+/// ```
+/// use hcp_nodepool::{Handover, Manifests};
+///
+/// # let yaml = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/examples/data/workers.yaml"));
+/// let patches = Handover::of(&Manifests::from_yaml(yaml)?.pools[0])?;
+/// assert_eq!(patches.to_controller["spec"]["management"]["replace"]["strategy"], "OnDelete");
+/// assert_eq!(patches.to_hypershift["spec"]["management"]["replace"]["strategy"], "RollingUpdate");
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Handover {

@@ -6,11 +6,11 @@
 //! | --- | --- |
 //! | see what a change does to the nodes | [`preview_all`], [`preview()`], [`check_tuning`] |
 //! | find fields in the wrong place; see whether nodes have their profile | [`check_config`], [`PoolTuning::check_applied`] |
-//! | decide the next actions of a rollout or a drain | [`rollout`], [`drain`] |
-//! | find out why a rollout is stuck | [`diagnosis`] |
+//! | decide the next actions of a rollout or a drain | [`rollout::plan`], [`drain::plan`] |
+//! | find out why a rollout is stuck | [`diagnosis::diagnose`] |
 //! | give a pool to the controller, and back | [`Handover`] |
-//! | compare strategies | [`simulate`] |
-//! | scale a pool to zero and back | [`scale`] |
+//! | compare strategies | [`simulate::run`] |
+//! | scale a pool to zero and back | [`scale::to_zero`] |
 //! | roll out real pools | [`kube::Controller`], with the feature `kube` |
 //! | drain one node | [`kube::NodeDrain`] |
 //! | drain plain nodes in turn, and update them yourself | [`kube::NodeRollout`], or the pure [`rollout::Observed::from_nodes`] |

@@ -4,6 +4,22 @@
 //! A `null` means that a field is absent, as in Kubernetes. [`Nullable`] fields are the exception: there the API distinguishes both.
 //!
 //! Do not write whole objects back to a cluster, because another controller may have changed them. Use a [`FieldPatch`](patch::FieldPatch).
+//!
+//! ```
+//! use hcp_core::api::NodePoolSpec;
+//!
+//! let json = serde_json::json!({
+//!     "clusterName": "prod",
+//!     "release": { "image": "quay.io/openshift-release-dev/ocp-release:4.17.3-x86_64" },
+//!     "platform": { "type": "None" },
+//!     "management": { "upgradeType": "Replace" },
+//!     "fieldOfALaterVersion": true,
+//! });
+//! let spec: NodePoolSpec = serde_json::from_value(json.clone())?;
+//! assert_eq!(spec.cluster_name, "prod");
+//! assert_eq!(serde_json::to_value(&spec)?, json);
+//! # Ok::<(), serde_json::Error>(())
+//! ```
 
 pub mod annotations;
 mod capabilities;

@@ -135,6 +135,16 @@ impl fmt::Display for Condition {
 }
 
 /// Returns the condition of this type.
+///
+/// ```
+/// use hcp_core::conditions::{Condition, find};
+///
+/// let json = r#"[{"type": "Available", "status": "False", "reason": "EtcdWaitingForQuorum"}]"#;
+/// let conditions: Vec<Condition> = serde_json::from_str(json)?;
+/// assert_eq!(find(&conditions, "Available").map(Condition::reason), Some("EtcdWaitingForQuorum"));
+/// assert!(find(&conditions, "Degraded").is_none());
+/// # Ok::<(), serde_json::Error>(())
+/// ```
 #[must_use]
 #[inline]
 pub fn find<'a>(conditions: &'a [Condition], kind: &str) -> Option<&'a Condition> {

@@ -26,7 +26,7 @@ impl Default for Policy {
 }
 
 impl Policy {
-    /// Sets the place of the configuration.
+    /// Sets the place of the configuration. Default: `spec.configuration.oauth`.
     #[must_use]
     pub fn with_at(mut self, at: JsonPath) -> Self {
         self.at = at;

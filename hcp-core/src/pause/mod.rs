@@ -1,6 +1,20 @@
 //! Pauses of hosted clusters, and the proof that a pause works.
 //!
 //! With the feature `kube`, the function `pause` pauses a hosted cluster, and `wait_paused` waits for the [`PauseProof`].
+//!
+//! ```
+//! use hcp_core::pause::{Pausable, PausePlan, PauseRequest, PausedKind, PausedUntil, plan_pause};
+//!
+//! # let now = "2026-03-01T12:00:00Z".parse()?;
+//! let metadata = serde_json::json!({ "namespace": "clusters", "name": "prod", "resourceVersion": "7" });
+//! let object = serde_json::json!({ "metadata": metadata, "spec": {} });
+//! let cluster = Pausable::from_json(PausedKind::HostedCluster, &object)?;
+//! let request = PauseRequest::new("restore-42".parse()?, PausedUntil::Indefinite);
+//!
+//! let plan = plan_pause(&cluster, &request, now)?;
+//! assert!(matches!(plan, PausePlan::Patch(patch) if patch["spec"]["pausedUntil"] == "true"));
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
 
 mod effective;
 mod gap;

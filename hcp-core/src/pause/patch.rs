@@ -18,7 +18,7 @@ pub struct PauseRequest {
     /// The end of the pause.
     pub until: PausedUntil,
     /// `true` to leave out node pools that are being deleted, instead of refusing. Their machines cannot go while the API of the hosted
-    /// cluster is down. The proof still names these pools.
+    /// cluster is down. The proof still names these pools. Default: `false`.
     pub skips_deleted_pools: bool,
 }
 

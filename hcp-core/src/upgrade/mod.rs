@@ -6,16 +6,16 @@
 //! use hcp_core::upgrade::{Fleet, Release, UpgradePolicy};
 //!
 //! # let now = "2026-03-01T12:00:00Z".parse()?;
-//! # let text = include_str!("../../../examples/data/preflight.yaml");
+//! # let text = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/data/preflight.yaml"));
 //! let fleet = Fleet::from_yaml(text)?;
 //! let target = Release::new("4.17.12", "quay.io/openshift-release-dev/ocp-release:4.17.12-x86_64")?;
+//! let mut verdicts = Vec::new();
 //! for cluster in fleet.clusters() {
 //!     let check = cluster.check_upgrade(&target, &UpgradePolicy::default(), now);
 //!     println!("{check}"); // the findings, then the steps in order
-//!     if check.is_allowed() {
-//!         println!("{} steps", check.steps().len());
-//!     }
+//!     verdicts.push(check.is_allowed());
 //! }
+//! assert!(verdicts.contains(&false), "a cluster of this fleet is not ready for 4.17");
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!

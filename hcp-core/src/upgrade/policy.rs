@@ -8,7 +8,8 @@ use serde::{Deserialize, Serialize};
 use super::rollout::RolloutPolicy;
 use super::{Cluster, Release, UpdateGraph, written};
 
-/// The settings of a check. The defaults are cautious.
+/// The settings of a check. By default, no risk is accepted, there are no releases on the way and no graphs,
+/// and `keeps_supported_skew` is `false`.
 ///
 /// ```
 /// let mut policy = hcp_core::upgrade::UpgradePolicy::default();

@@ -29,6 +29,20 @@ use crate::relabel::Rules;
 ///
 /// The output, the counts and errors do not depend on how the input is cut into chunks. [`FilterOptions::max_line_bytes`] limits the
 /// memory for an incomplete line, and for the lines that are held back.
+///
+/// ```
+/// use hcp_metrics::exposition::{Filter, FilterOptions};
+/// use hcp_metrics::relabel::{Rule, Rules};
+///
+/// let rules = Rules::compile(&[Rule::drop_names("go_.*")])?;
+/// let mut filter = Filter::new(rules, FilterOptions::default());
+/// let mut kept = Vec::new();
+/// filter.push(b"up 1\ngo_thr", &mut kept)?; // a chunk may end anywhere
+/// filter.push(b"eads 9\n", &mut kept)?;
+/// assert_eq!(filter.finish(&mut kept)?.samples_in, 2);
+/// assert_eq!(kept, b"up 1\n");
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
 #[derive(Debug)]
 pub struct Filter {
     engine: Engine,
@@ -169,6 +183,17 @@ impl Filter {
 }
 
 /// Filters a whole exposition.
+///
+/// ```
+/// use hcp_metrics::exposition::{FilterOptions, filter};
+/// use hcp_metrics::relabel::{Rule, Rules};
+///
+/// let rules = Rules::compile(&[Rule::drop_names("go_.*")])?;
+/// let (kept, counts) = filter(&rules, &FilterOptions::default(), b"go_threads 9\nup 1\n")?;
+/// assert_eq!(kept, b"up 1\n");
+/// assert_eq!(counts.samples_dropped(), 1);
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
 ///
 /// # Errors
 ///

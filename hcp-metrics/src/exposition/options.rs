@@ -61,7 +61,7 @@ pub struct FilterOptions {
     /// The maximum length of a line in bytes, without its newline, and of all lines that are held back before a sample. Default: 1 MiB.
     /// In protobuf, it limits one metric.
     pub max_line_bytes: usize,
-    /// The labels to add to every series.
+    /// The labels to add to every series. Default: none.
     pub target_labels: Option<TargetLabels>,
     /// The maximum length of the kept part of a family in protobuf, in bytes. Default: 64 MiB.
     pub max_family_bytes: usize,
@@ -89,35 +89,35 @@ impl Default for FilterOptions {
 }
 
 impl FilterOptions {
-    /// Sets [`Self::format`].
+    /// Sets [`Self::format`]. Default: text.
     #[must_use]
     pub const fn with_format(mut self, format: Format) -> Self {
         self.format = format;
         self
     }
 
-    /// Sets [`Self::compat`].
+    /// Sets [`Self::compat`]. Default: as in Prometheus 3.
     #[must_use]
     pub const fn with_compat(mut self, compat: LabelCompat) -> Self {
         self.compat = compat;
         self
     }
 
-    /// Sets [`Self::on_malformed`].
+    /// Sets [`Self::on_malformed`]. Default: fail.
     #[must_use]
     pub const fn with_on_malformed(mut self, on_malformed: OnMalformed) -> Self {
         self.on_malformed = on_malformed;
         self
     }
 
-    /// Sets [`Self::max_line_bytes`].
+    /// Sets [`Self::max_line_bytes`]. Default: 1 MiB.
     #[must_use]
     pub const fn with_max_line_bytes(mut self, bytes: usize) -> Self {
         self.max_line_bytes = bytes;
         self
     }
 
-    /// Sets [`Self::target_labels`].
+    /// Sets [`Self::target_labels`]. Default: none.
     #[must_use]
     pub fn with_target_labels(mut self, labels: impl Into<Option<TargetLabels>>) -> Self {
         self.target_labels = labels.into();

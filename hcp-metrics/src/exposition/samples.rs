@@ -8,6 +8,18 @@ use super::{ErrorKind, ExpositionError, Format, MetricKind, number};
 /// Returns the samples of an exposition, in order.
 ///
 /// The iterator returns an error and ends at the first malformed line, or at the end of `OpenMetrics` without `# EOF`.
+///
+/// ```
+/// use hcp_metrics::exposition::{Format, samples};
+///
+/// let text = "requests_total{code=\"200\"} 40\nrequests_total{code=\"500\"} 2\n";
+/// let mut total = 0.0;
+/// for sample in samples(text, Format::Text) {
+///     total += sample?.value();
+/// }
+/// assert_eq!(total, 42.0);
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
 #[must_use]
 pub fn samples(text: &str, format: Format) -> Samples<'_> {
     Samples {

@@ -53,6 +53,22 @@ use crate::relabel::Rules;
 type BoxError = Box<dyn std::error::Error + Send + Sync>;
 
 /// Filters the responses for `/metrics`. All clones share the rules.
+///
+/// ```
+/// use axum::{Router, body::to_bytes, http::Request, routing::get};
+/// use hcp_metrics::layer::FilterLayer;
+/// use hcp_metrics::relabel::{Rule, Rules};
+/// use hcp_metrics::tower_service::Service;
+///
+/// # #[tokio::main] async fn main() -> Result<(), Box<dyn std::error::Error>> {
+/// let rules = Rules::compile(&[Rule::drop_names("go_.*")])?;
+/// let metrics = get(async || "go_threads 9\nup 1\n");
+/// let mut app = Router::new().route("/metrics", metrics).layer(FilterLayer::new(rules));
+///
+/// let response = app.call(Request::get("/metrics").body(String::new())?).await?;
+/// assert_eq!(to_bytes(response.into_body(), 1024).await?, "up 1\n");
+/// # Ok(()) }
+/// ```
 #[derive(Clone, Debug)]
 pub struct FilterLayer {
     rules: Arc<Mutex<Arc<ActiveRules>>>,
@@ -96,7 +112,7 @@ impl FilterLayer {
         Self { rules: Arc::new(Mutex::new(ActiveRules::new(rules))), settings: Arc::new(settings) }
     }
 
-    /// Filters this path instead of `/metrics`. Slashes at its ends do not count.
+    /// Sets the path to filter, by default `/metrics`. Slashes at its ends do not count.
     ///
     /// Give the path that the layer sees: a nested router of axum has removed its prefix.
     #[must_use]
@@ -106,6 +122,7 @@ impl FilterLayer {
     }
 
     /// Sets the options of the filter. The format is always that of the response.
+    /// [`FilterOptions`] lists the defaults.
     #[must_use]
     pub fn with_options(mut self, options: FilterOptions) -> Self {
         Arc::make_mut(&mut self.settings).options = options;

@@ -145,7 +145,7 @@ impl ProxyConfig {
         self
     }
 
-    /// Sets the limits.
+    /// Sets the limits. [`Limits`] lists the defaults.
     #[must_use]
     pub fn with_limits(mut self, limits: Limits) -> Self {
         self.limits = limits;
@@ -153,20 +153,21 @@ impl ProxyConfig {
     }
 
     /// If `true`, scrapes without a verified client certificate get the status 401. `/healthz` needs no certificate.
+    /// The default is `false`.
     #[must_use]
     pub const fn with_client_certificate_required(mut self, required: bool) -> Self {
         self.client_certificate_required = required;
         self
     }
 
-    /// Sets the series that reports failed targets.
+    /// Sets the series that reports failed targets. The default is [`FailureSeries::Cumulative`].
     #[must_use]
     pub const fn with_failure_series(mut self, series: FailureSeries) -> Self {
         self.failure_series = series;
         self
     }
 
-    /// Sets the function that opens connections to targets.
+    /// Sets the function that opens connections to targets. The default uses TCP and the resolver of the system.
     #[must_use]
     pub fn with_dialer(mut self, dialer: Dialer) -> Self {
         self.dialer = dialer;
@@ -248,6 +249,7 @@ impl Endpoint {
     }
 
     /// Sets the form in which the rules see the values of `le` and `quantile`.
+    /// The default is the form of Prometheus 3.
     #[must_use]
     pub const fn with_compat(mut self, compat: LabelCompat) -> Self {
         self.compat = compat;
@@ -347,7 +349,7 @@ impl Target {
         })
     }
 
-    /// Sets the name for errors and metrics.
+    /// Sets the name for errors and metrics. The default is the host and port in the URL.
     #[must_use]
     pub fn with_name(mut self, name: impl Into<String>) -> Self {
         self.name = name.into();
@@ -362,7 +364,7 @@ impl Target {
         self
     }
 
-    /// Sets the TLS settings. They are required for `https`.
+    /// Sets the TLS settings. They are required for `https`. By default, there are none.
     #[must_use]
     pub fn with_tls(mut self, tls: TargetTls) -> Self {
         self.tls = Some(tls);
@@ -380,7 +382,7 @@ impl Target {
         Ok(self)
     }
 
-    /// Sets a shorter timeout than [`Limits::timeout`].
+    /// Sets a shorter timeout than the default, [`Limits::timeout`].
     #[must_use]
     pub const fn with_timeout(mut self, timeout: Duration) -> Self {
         self.timeout = Some(timeout);

@@ -50,6 +50,15 @@ impl Served for ProxyService {
 /// Serves the proxy over HTTP/1.1 until `shutdown`, and then waits for the running scrapes.
 ///
 /// Dropping the future closes all connections at once.
+///
+/// ```no_run
+/// use hcp_metrics::proxy::{ProxyService, serve};
+///
+/// # async fn example(proxy: ProxyService, shutdown: tokio_util::sync::CancellationToken) -> std::io::Result<()> {
+/// let listener = tokio::net::TcpListener::bind("127.0.0.1:9100").await?;
+/// serve(listener, proxy, None, shutdown).await;
+/// # Ok(()) }
+/// ```
 pub async fn serve(
     listener: TcpListener,
     service: ProxyService,

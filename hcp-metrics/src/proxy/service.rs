@@ -45,6 +45,18 @@ use super::pump::{Ask, Pump};
 ///
 /// If the body returns an error, your server must close the connection (HTTP/1.1) or reset the stream (HTTP/2), as hyper does. If you use client
 /// certificates, your server must also add a [`ClientCertificate`] to the extensions of requests.
+///
+/// ```no_run
+/// use hcp_metrics::proxy::{Endpoint, ProxyConfig, ProxyMetrics, ProxyService, Target};
+/// use hcp_metrics::relabel::{Rule, Rules};
+///
+/// # async fn example(listener: tokio::net::TcpListener) -> Result<(), Box<dyn std::error::Error>> {
+/// let rules = Rules::compile(&[Rule::drop_names("go_.*")])?;
+/// let etcd = Endpoint::new([Target::new("http://127.0.0.1:2381/metrics")?], rules);
+/// let proxy = ProxyService::new(ProxyConfig::default().with_endpoint("etcd", etcd), ProxyMetrics::default())?;
+/// axum::serve(listener, axum::Router::new().route_service("/metrics/etcd", proxy)).await?;
+/// # Ok(()) }
+/// ```
 #[derive(Clone)]
 pub struct ProxyService {
     shared: Arc<Shared>,

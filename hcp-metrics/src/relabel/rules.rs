@@ -18,7 +18,7 @@ pub struct CompileOptions {
 }
 
 impl CompileOptions {
-    /// Sets [`Self::name_scheme`].
+    /// Sets [`Self::name_scheme`]. Default: [`NameScheme::Utf8`].
     #[must_use]
     pub const fn with_name_scheme(mut self, name_scheme: NameScheme) -> Self {
         self.name_scheme = name_scheme;
@@ -135,11 +135,32 @@ impl Rules {
     }
 
     /// Applies the rules in order, up to the first one that drops the series. The labels of a dropped series are unspecified.
+    ///
+    /// ```
+    /// use hcp_metrics::Labels;
+    /// use hcp_metrics::relabel::{Rule, Rules, Verdict};
+    ///
+    /// let rule = r#"{"source_labels": ["pod"], "regex": "etcd-(.+)", "target_label": "member"}"#;
+    /// let rules = Rules::compile(&[serde_json::from_str::<Rule>(rule)?])?;
+    /// let mut labels = Labels::from_iter([("__name__", "up"), ("pod", "etcd-2")]);
+    /// assert_eq!(rules.apply(&mut labels), Verdict::Keep);
+    /// assert_eq!(labels.get("member"), Some("2"));
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     pub fn apply(&self, labels: &mut Labels) -> Verdict {
         self.applier().apply(labels)
     }
 
     /// Returns `true` if the rules keep the series. The series is not changed. Once its name is known, this allocates no memory.
+    ///
+    /// ```
+    /// use hcp_metrics::relabel::{Rule, Rules};
+    ///
+    /// let rules = Rules::compile(&[Rule::drop_names("go_.*")])?;
+    /// assert!(rules.keep(&[("__name__", "up"), ("job", "etcd")].as_slice().into()));
+    /// assert!(!rules.keep(&[("__name__", "go_threads")].as_slice().into()));
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     #[must_use]
     pub fn keep(&self, labels: &LabelsView<'_>) -> bool {
         self.applier().keep(labels)

@@ -13,6 +13,18 @@ use super::promql;
 use super::selector::Selector;
 
 /// The queries of alerts, recording rules and dashboards.
+///
+/// ```
+/// use hcp_core::input::Input;
+/// use hcp_metrics::sets::Component;
+/// use hcp_metrics::usage::{Scrape, Usage};
+///
+/// let alerts = "groups: [{name: etcd, rules: [{alert: Busy, expr: go_threads > 500}]}]";
+/// let usage = Usage::read(&Input::from_text(alerts))?;
+/// let scrape = Scrape::parse(Component::Etcd, b"go_goroutines 644\ngo_threads 9\n")?;
+/// assert_eq!(usage.smallest_set(&[scrape])?.components[0].kept, 1);
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
 #[derive(Clone, Debug, Default)]
 pub struct Usage {
     pub(super) queries: Vec<Query>,
@@ -110,7 +122,7 @@ impl Usage {
     }
 
     /// Takes each word of a query that is not understood as the name of a needed metric. This can miss metrics, so the results still
-    /// name these queries.
+    /// name these queries. By default, nothing is guessed.
     #[must_use]
     pub fn with_guesses(mut self) -> Self {
         for query in self.queries.iter_mut().filter(|query| query.obstacle.is_some()) {

@@ -16,7 +16,7 @@ use super::query::{Query, Usage, User, UserKind};
 const NAME_LENGTH: usize = 80;
 
 impl Usage {
-    /// Adds the new queries in a query log of Prometheus. Places will use `name`.
+    /// Adds the new queries in a query log of Prometheus. Places will use `name`. By default, no log is read.
     ///
     /// The log may be that of a container, with other lines between its entries. An entry that is
     /// cut off counts as [not understood](Self::not_understood).

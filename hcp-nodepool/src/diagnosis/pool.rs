@@ -25,6 +25,21 @@ use crate::scale::REPLICAS;
 ///
 /// A refusal, a pause, a quota and a failure are stuck at once. The start or update of a machine is stuck after 15 minutes, or an hour on
 /// bare metal. Other waits are stuck after 10 minutes. A wait without a recorded start is stuck when the whole rollout is late.
+///
+/// ```
+/// use hcp_nodepool::diagnosis::{Cause, Observation, diagnose};
+///
+/// # let yaml = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/examples/data/workers.yaml"));
+/// # let mut pool = hcp_nodepool::Manifests::from_yaml(yaml)?.pools.remove(0);
+/// # let now = "2026-03-05T10:00:00Z".parse()?;
+/// let paused = serde_json::json!({ "type": "ReconciliationActive", "status": "False" });
+/// pool.status = serde_json::from_value(serde_json::json!({ "conditions": [paused] }))?;
+///
+/// let diagnosis = diagnose(&pool, &Observation::default(), now);
+/// assert!(diagnosis.is_stuck(), "{diagnosis}");
+/// assert!(matches!(diagnosis.holds[0].cause, Cause::Paused { .. }));
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
 #[must_use]
 pub fn diagnose(pool: &NodePool, seen: &Observation, now: Timestamp) -> Diagnosis {
     let rollout = pool_rollout(pool, None, &RolloutPolicy::default(), now).state;

@@ -65,6 +65,18 @@ pub(super) const LONGEST: Duration = Duration::from_secs(120);
 ///
 /// Every pass reads the state of the cluster again, so the process can be killed at any time. [`Self::run`] goes by the clock of the API
 /// server, so the clock of its own computer may be wrong.
+///
+/// ```no_run
+/// use hcp_nodepool::kube::{ClusterApi, Controller};
+///
+/// # async fn example(management: kube::Client, hosted: kube::Client) {
+/// let machines = ClusterApi::new(management.clone(), hosted.clone(), "clusters-prod");
+/// Controller::new(management, hosted, "clusters", "prod", machines)
+///     .with_listener(|pool, error| println!("{pool}: {error:?}"))
+///     .run()
+///     .await;
+/// # }
+/// ```
 pub struct Controller {
     management: Client,
     hosted: Client,
@@ -109,7 +121,7 @@ impl Controller {
     }
 
     /// Calls `listener` after each pass of [`Self::run`], with the name of the pool and the error of the pass. Without permissions, the
-    /// controller cannot write this error into a condition.
+    /// controller cannot write this error into a condition. Default: no listener.
     #[must_use]
     pub fn with_listener(
         mut self,

@@ -126,7 +126,7 @@ impl NodeDrain {
         self
     }
 
-    /// Never evicts these pods, and does not cordon their nodes. Each call adds pods.
+    /// Never evicts these pods, and does not cordon their nodes. Each call adds pods. Default: none.
     #[must_use]
     pub fn with_protected_pods(
         mut self,
@@ -136,7 +136,7 @@ impl NodeDrain {
         self
     }
 
-    /// Leaves these pods on the node, as those of a `DaemonSet`. Each call adds pods.
+    /// Leaves these pods on the node, as those of a `DaemonSet`. Each call adds pods. Default: none.
     #[must_use]
     pub fn with_spared_pods(
         mut self,

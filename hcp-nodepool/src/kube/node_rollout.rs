@@ -140,7 +140,7 @@ impl NodeRollout {
         }
     }
 
-    /// Limits the rollout to these nodes. Select the updated ones too: the budget counts them.
+    /// Limits the rollout to these nodes. Select the updated ones too: the budget counts them. Default: all nodes.
     #[must_use]
     pub fn with_nodes(
         mut self,
@@ -151,6 +151,7 @@ impl NodeRollout {
     }
 
     /// Sets the budget and the other limits. Use [`Update::InPlace`], without repairs.
+    /// Default: one node at a time, with a deadline of 30 minutes.
     #[must_use]
     pub fn with_strategy(mut self, strategy: Strategy) -> Self {
         self.strategy = strategy;
@@ -173,7 +174,7 @@ impl NodeRollout {
         self
     }
 
-    /// Stops the whole rollout while this gate is closed. Each call adds a gate.
+    /// Stops the whole rollout while this gate is closed. Each call adds a gate. Default: none.
     #[must_use]
     pub fn with_gate(mut self, gate: Gate) -> Self {
         self.gates.push(gate);
@@ -181,7 +182,7 @@ impl NodeRollout {
     }
 
     /// Does not wait until the workloads of these pods are ready again. Their budgets still apply to
-    /// evictions. Each call adds pods.
+    /// evictions. Each call adds pods. Default: none.
     #[must_use]
     pub fn with_exempt_pods(
         mut self,
@@ -211,7 +212,7 @@ impl NodeRollout {
     }
 
     /// Never evicts these pods, and does not update their nodes, not even after the drain timeout.
-    /// Each call adds pods. The pods that `selects` gets have no containers in their spec.
+    /// Each call adds pods. The pods that `selects` gets have no containers in their spec. Default: none.
     ///
     /// [`is_bare`](crate::drain::is_bare) and [`has_empty_dir`](crate::drain::has_empty_dir) select
     /// the pods that `kubectl drain` protects by default.
@@ -225,7 +226,7 @@ impl NodeRollout {
     }
 
     /// Leaves these pods on their nodes during the update, as those of a `DaemonSet`. Each call
-    /// adds pods. The host's own pod is spared anyway if no other node would take it.
+    /// adds pods. The host's own pod is spared anyway if no other node would take it. Default: none.
     #[must_use]
     pub fn with_spared_pods(
         mut self,
@@ -236,6 +237,7 @@ impl NodeRollout {
     }
 
     /// Counts a ready node as out of service while `check` fails for it, or takes over ten seconds.
+    /// Default: no check.
     ///
     /// Each step checks all selected nodes that are ready. An updated node is uncordoned first, so
     /// the check may wait for its pods. If it does not pass by the deadline, the rollout stops.

@@ -46,6 +46,18 @@ pub struct PoolError {
 
 /// Does the same as [`preview`](super::preview()) and [`check_tuning`](crate::check_tuning), with a result for each pool.
 ///
+/// ```
+/// use hcp_nodepool::{Manifests, preview_all};
+///
+/// # let yaml = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/examples/data/workers.yaml"));
+/// let before = Manifests::from_yaml(yaml)?;
+/// let after = Manifests::from_yaml(&yaml.replace("- name: perf-tuning", "- name: misspelt"))?;
+/// let previews = preview_all(&before, &after)?;
+/// assert!(!previews.is_complete());
+/// assert_eq!(previews.errors[0].pool, "clusters/workers"); // its ConfigMap is missing
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+///
 /// # Errors
 ///
 /// [`ConfigError::NoPools`] if there is nothing to compare.

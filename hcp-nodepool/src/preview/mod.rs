@@ -23,6 +23,19 @@ use crate::config::{ConfigError, Manifests};
 ///
 /// A paused pool changes its nodes when the pause ends. Pools that exist only in `after` have no nodes yet and are left out.
 ///
+/// ```
+/// use hcp_nodepool::{Manifests, preview};
+///
+/// # let yaml = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/examples/data/workers.yaml"));
+/// let before = Manifests::from_yaml(yaml)?;
+/// let after = Manifests::from_yaml(&yaml.replace("hugepages=50", "hugepages=100"))?;
+/// assert_eq!(
+///     preview(&before, &after)?[0].to_string(),
+///     "rolls 3 nodes of workers: kernel arguments changed in ConfigMap perf-tuning"
+/// );
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+///
 /// # Errors
 ///
 /// [`ConfigError`] if a `ConfigMap` of a pool is missing, if a `ConfigMap` or the strategy of a pool cannot be read, or if only

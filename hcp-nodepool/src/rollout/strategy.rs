@@ -35,14 +35,17 @@ pub struct Strategy {
     /// The way in which nodes get a new revision.
     pub update: Update,
     /// The time for which a new or updated node must be ready before it counts as in service. The next node waits for that.
+    /// Default: 0.
     #[serde(deserialize_with = "duration")]
     pub soak: SignedDuration,
     /// The time in which a new or updated node must become ready. If a node is late, the rollout stops and reports the node.
+    /// Default: 30 minutes.
     ///
     /// If the health check of Cluster API repairs the pool, the default is three quarters of the time that it gives a new machine.
     #[serde(deserialize_with = "duration")]
     pub deadline: SignedDuration,
     /// The time after which a node that is not ready is replaced. `None` turns automatic repair off.
+    /// Default: `None`.
     #[serde(deserialize_with = "optional_duration")]
     pub repair_after: Option<SignedDuration>,
     /// The number of nodes that may be down without stopping repairs. The default is half of them, and at least one. The health check of
@@ -50,13 +53,13 @@ pub struct Strategy {
     pub max_unhealthy: Option<Amount>,
     /// The largest number of nodes that are drained at the same time, other pools included. A drained node that waits for its replacement
     /// does not count, and neither do the drains of `HyperShift`'s own updates in place. The repair of a dead node does not wait for this
-    /// limit, because other drains may wait for its pods.
+    /// limit, because other drains may wait for its pods. Default: no limit.
     pub max_drains: Option<u32>,
-    /// The same for each zone.
+    /// The same for each zone. Default: no limit.
     pub max_drains_per_zone: Option<u32>,
     /// The times at which a node may be replaced or updated; any time if empty. When a window closes, nodes that are still being drained
     /// return to service. Scaling and repairs do not wait, but a pool that shrinks keeps as many new nodes as its surge allows.
-    /// A drain begins anew in each window, so a longer `nodeDrainTimeout` never passes.
+    /// A drain begins anew in each window, so a longer `nodeDrainTimeout` never passes. Default: empty.
     pub windows: Vec<Window>,
 }
 

@@ -78,6 +78,20 @@ impl PoolTuning {
     ///
     /// `nodes` and `profiles` are all `Node`s and all `profiles.tuned.openshift.io` of the hosted
     /// cluster. A node may have any profile of [`Self::by_label`]; its labels are not compared.
+    ///
+    /// ```
+    /// use hcp_nodepool::{AppliedRule, Manifests, check_tuning};
+    ///
+    /// # let yaml = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/examples/data/workers.yaml"));
+    /// let manifests = Manifests::from_yaml(yaml)?;
+    /// let node = serde_json::json!({ "name": "worker-1", "labels": { hcp_core::NODE_POOL: "workers" } });
+    /// let nodes = [serde_json::from_value(node)?];
+    ///
+    /// let result = check_tuning(&manifests)?[0].check_applied(&manifests.pools[0], &nodes, &[]);
+    /// assert_eq!(result.applied, 0);
+    /// assert_eq!(result.findings.findings[0].rule, AppliedRule::NoProfile);
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     #[must_use]
     pub fn check_applied(
         &self,

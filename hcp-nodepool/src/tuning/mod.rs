@@ -62,6 +62,16 @@ impl fmt::Display for PoolTuning {
 
 /// Returns the `TuneD` profile of each pool, and finds profiles that will not do what they were written for.
 ///
+/// ```
+/// use hcp_nodepool::{Manifests, check_tuning};
+///
+/// # let yaml = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/examples/data/workers.yaml"));
+/// let pools = check_tuning(&Manifests::from_yaml(yaml)?)?;
+/// assert_eq!(pools[0].profile, "perf");
+/// assert_eq!(pools[0].findings, []);
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+///
 /// # Errors
 ///
 /// [`ConfigError`] if a `ConfigMap` of a pool is missing or cannot be read.

@@ -36,14 +36,14 @@ impl Default for WaitOptions {
 }
 
 impl WaitOptions {
-    /// Sets the longest waiting time.
+    /// Sets the longest waiting time. Default: 5 minutes.
     #[must_use]
     pub const fn with_timeout(mut self, timeout: Duration) -> Self {
         self.timeout = timeout;
         self
     }
 
-    /// Sets the longest time between two checks.
+    /// Sets the longest time between two checks. Default: 10 seconds.
     #[must_use]
     pub const fn with_resync(mut self, resync: Duration) -> Self {
         self.resync = resync;
