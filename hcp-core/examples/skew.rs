@@ -1,7 +1,6 @@
 //! Checks whether nodes may run under a control plane. Give two versions, or none for a sample.
 //!
 //! `cargo run -p hcp-core --example skew -- 4.17.3 v1.29.5`
-#![expect(clippy::print_stdout, reason = "an example prints")]
 
 // ANCHOR: check
 use std::error::Error;
@@ -32,7 +31,7 @@ const USAGE: &str = "usage: skew [CONTROL_PLANE NODES], with versions or release
 fn main() -> Result<(), Box<dyn Error>> {
     let arguments: Vec<_> = std::env::args().skip(1).collect();
     match arguments.as_slice() {
-        [flag] if flag == "--help" => println!("{USAGE}"),
+        [flag] if flag == "--help" => writeln!(std::io::stdout(), "{USAGE}")?,
         [] => sample(&mut std::io::stdout())?,
         [control_plane, nodes] => {
             if !check(control_plane, nodes, &mut std::io::stdout())? {

@@ -1,7 +1,6 @@
 //! Diagnoses a recorded etcd in which one member has lost its data, and plans the repair. Needs no server.
 //!
 //! `cargo run -p hcp-etcd --example diagnose`
-#![expect(clippy::print_stdout, reason = "an example prints")]
 
 use std::error::Error;
 use std::io::Write;
@@ -34,7 +33,7 @@ const USAGE: &str = "usage: diagnose (no arguments; diagnoses a recorded etcd)";
 fn main() -> Result<(), Box<dyn Error>> {
     let arguments: Vec<_> = std::env::args().skip(1).collect();
     match arguments.as_slice() {
-        [flag] if flag == "--help" => println!("{USAGE}"),
+        [flag] if flag == "--help" => writeln!(std::io::stdout(), "{USAGE}")?,
         [] => sample(&mut std::io::stdout())?,
         _ => return Err(USAGE.into()),
     }

@@ -1,7 +1,6 @@
 //! Applies relabel rules to some metrics of a real etcd, and shows what each rule has dropped.
 //!
 //! `cargo run -p hcp-metrics --example filter`
-#![expect(clippy::print_stdout, reason = "an example prints")]
 
 use std::error::Error;
 use std::io::Write;
@@ -32,7 +31,7 @@ const USAGE: &str = "usage: filter (no arguments; filters sample metrics of etcd
 fn main() -> Result<(), Box<dyn Error>> {
     let arguments: Vec<_> = std::env::args().skip(1).collect();
     match arguments.as_slice() {
-        [flag] if flag == "--help" => println!("{USAGE}"),
+        [flag] if flag == "--help" => writeln!(std::io::stdout(), "{USAGE}")?,
         [] => sample(&mut std::io::stdout())?,
         _ => return Err(USAGE.into()),
     }

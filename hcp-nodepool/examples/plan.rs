@@ -1,7 +1,6 @@
 //! Plans the update of four sample nodes, two at a time and one in each zone. Needs no cluster.
 //!
 //! `cargo run -p hcp-nodepool --example plan`
-#![expect(clippy::print_stdout, reason = "an example prints")]
 
 use std::error::Error;
 use std::io::Write;
@@ -59,7 +58,7 @@ const USAGE: &str = "usage: plan (no arguments; plans the update of four sample 
 fn main() -> Result<(), Box<dyn Error>> {
     let arguments: Vec<_> = std::env::args().skip(1).collect();
     match arguments.as_slice() {
-        [flag] if flag == "--help" => println!("{USAGE}"),
+        [flag] if flag == "--help" => writeln!(std::io::stdout(), "{USAGE}")?,
         [] => sample(&mut std::io::stdout())?,
         _ => return Err(USAGE.into()),
     }

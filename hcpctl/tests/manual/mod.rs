@@ -1,7 +1,9 @@
 //! Tests the manual. `CONTRIBUTING.md` says how a page marks the commands that run.
 
+mod examples;
 mod names;
 mod sessions;
+mod tasks;
 
 use std::fs;
 use std::path::Path;
