@@ -1,11 +1,13 @@
 //! `cargo xtask bench snapshot`: saves and verifies snapshots, compared with etcd's own tools.
 //!
-//! With the argument `backup`, the program measures only the compressed and encrypted backup.
+//! With the argument `backup`, the program measures only the compressed and encrypted backup. With `restore`,
+//! it measures only the restore on a host.
 #![expect(clippy::print_stdout, reason = "a benchmark prints its table")]
 
 mod backup;
 mod measure;
 mod objects;
+mod restore;
 
 use std::fs;
 use std::path::Path;
@@ -43,10 +45,15 @@ async fn main() -> Result<(), Failure> {
     let mut report = Report::new("snapshot");
     match args.split_first() {
         Some((first, rest)) if first == backup::TAKE => return backup::take(rest).await,
-        Some((first, _)) if first == "backup" => {}
-        _ => report.rows = plain_rows().await?,
+        Some((first, _)) if first == restore::ON_HOST => return Box::pin(restore::on_host()).await,
+        Some((first, _)) if first == "backup" => report.rows = backup::rows().await?,
+        Some((first, _)) if first == "restore" => report.rows = restore::rows().await?,
+        _ => {
+            report.rows = plain_rows().await?;
+            report.rows.extend(backup::rows().await?);
+            report.rows.extend(restore::rows().await?);
+        }
     }
-    report.rows.extend(backup::rows().await?);
     println!("{report}");
     println!("written to {}", report.write()?.display());
     Ok(())
