@@ -119,7 +119,8 @@ impl RealNodes {
     /// Builds an image from pairs of a local file and its path in the image, and loads it on all
     /// nodes. A dynamically linked program brings its libraries.
     ///
-    /// The image has no shell and no entry point. Its `PATH` is `/usr/local/bin:/usr/bin:/bin`.
+    /// The image has no shell. The file `/entrypoint`, if given, is its entry point.
+    /// Its `PATH` is `/usr/local/bin:/usr/bin:/bin`.
     /// Give it a tag other than `latest`, or the kubelet tries to pull it.
     ///
     /// # Errors

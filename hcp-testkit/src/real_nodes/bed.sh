@@ -310,7 +310,7 @@ do_image() {
     done
     shift 2
   done
-  pack "$name" "$root" ""
+  pack "$name" "$root" "$([ ! -e "$root/entrypoint" ] || echo '"/entrypoint"')"
   for_each load_if_on node-?
 }
 

@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, clippy::print_stdout, reason = "helpers of tests")]
 
 mod chart;
+mod layouts;
 mod repair;
 mod restore;
 
