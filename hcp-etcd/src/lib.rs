@@ -87,6 +87,9 @@ pub mod diagnosis;
 mod grpc;
 pub mod health;
 #[cfg(feature = "kube")]
+#[doc(hidden)]
+pub mod internal;
+#[cfg(feature = "kube")]
 pub mod kube;
 mod manual;
 #[cfg(feature = "metrics")]

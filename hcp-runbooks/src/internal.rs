@@ -12,7 +12,7 @@ pub mod kubeconfig;
 #[cfg(any(feature = "runtime", feature = "upgrade"))]
 pub mod pool_diagnosis;
 #[cfg(any(feature = "runbooks", feature = "runtime"))]
-pub mod quantity;
+pub use hcp_etcd::internal::quantity;
 #[cfg(feature = "dump")]
 pub mod redact;
 #[cfg(any(feature = "runbooks", feature = "runtime"))]

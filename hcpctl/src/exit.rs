@@ -9,6 +9,7 @@ use hcp::NextAction;
 use hcp::core::Severity;
 use hcp::core::pause::PauseError;
 use hcp::etcd::backup::BackupError;
+use hcp::etcd::kube::SetRestoreError;
 use hcp::runbooks::{RunbookError, Stopped};
 
 use crate::colour::coloured;
@@ -90,6 +91,11 @@ pub(crate) fn report(error: &Error, cluster: &str) -> Exit {
         return *exit;
     }
     if matches!(backup_error(error), Some(BackupError::DataLost(_) | BackupError::Refused(_))) {
+        return Exit::Refused;
+    }
+    if let Some(SetRestoreError::CannotStart { .. } | SetRestoreError::SetDeleted { .. }) =
+        error.downcast_ref()
+    {
         return Exit::Refused;
     }
     // As for the commands that read a backup.

@@ -28,6 +28,13 @@ pub(crate) fn backup_error(error: &anyhow::Error) -> Option<&BackupError> {
 
 /// Returns the flags that answer a refusal of `hcp-etcd`, or `None` for any other error.
 pub(crate) fn of_plain_restore(error: &anyhow::Error, cluster: &str) -> Option<Vec<String>> {
+    match error.downcast_ref() {
+        Some(SetRestoreError::CannotStart { .. }) => return Some(Vec::new()),
+        Some(SetRestoreError::SetDeleted { .. }) => {
+            return Some(vec!["to free the pods, add --cancel".to_owned()]);
+        }
+        _ => {}
+    }
     let accept = format!(
         "to keep the present data instead, run `hcpctl backup accept {}`",
         Printable::new(cluster)

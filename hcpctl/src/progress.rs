@@ -59,6 +59,21 @@ pub(crate) fn during<T>(
     }
 }
 
+/// Does the same as [`during`]. A log has no spinner, and gets a line every few seconds.
+pub(crate) async fn reporting<T>(
+    name: &'static str,
+    mut work: impl Future<Output = T> + Unpin,
+) -> T {
+    let spinner = Bar::new(name);
+    loop {
+        match tokio::time::timeout(Duration::from_secs(8), &mut work).await {
+            Ok(result) => return result,
+            Err(_) if spinner.bar.is_hidden() => note(format!("still {name}…")),
+            Err(_) => {}
+        }
+    }
+}
+
 /// Wraps a progress message if standard error is a terminal. A log keeps its whole lines.
 pub(crate) fn fitted(text: String) -> String {
     let Some((_, columns)) = Term::stderr().size_checked() else { return text };

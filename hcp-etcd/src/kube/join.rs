@@ -8,14 +8,12 @@
 #[cfg(test)]
 mod tests;
 
-use k8s_openapi::api::core::v1::{
-    PersistentVolumeClaim, PersistentVolumeClaimVolumeSource, Pod, Volume,
-};
+use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
 use k8s_openapi::api::discovery::v1::EndpointSlice;
-use kube::api::ObjectMeta;
 use kube::{Resource as _, ResourceExt as _};
 use serde_json::json;
 
+use super::controller_pod::{controller_pod, named, update_revision};
 use super::layout::Layout;
 
 /// The finalizer of the old claim, until the joining pod exists.
@@ -91,23 +89,11 @@ pub(super) fn claim_to_replace(pod: &Pod) -> Option<&str> {
 ///
 /// It has the owner and the revision of the controller's own pods, so the controller keeps it.
 pub(super) fn joining_pod(layout: &Layout<'_>, name: &str, old_claim: &str) -> Option<Pod> {
-    let Layout { set, spec: set_spec, .. } = layout;
-    let status = set.status.as_ref();
-    let status = status.filter(|status| status.observed_generation == set.metadata.generation)?;
-    let mut spec = layout.pod.clone();
-    spec.hostname = Some(name.to_owned());
-    spec.subdomain = layout.service().map(str::to_owned);
-    let volumes = spec.volumes.get_or_insert_default();
-    for template in set_spec.volume_claim_templates.iter().flatten() {
-        let claim_name = format!("{}-{name}", template.name_any());
-        let source = PersistentVolumeClaimVolumeSource { claim_name, read_only: None };
-        volumes.retain(|volume| volume.name != template.name_any());
-        volumes.push(Volume {
-            name: template.name_any(),
-            persistent_volume_claim: Some(source),
-            ..Volume::default()
-        });
-    }
+    let observed = layout.set.status.as_ref()?.observed_generation;
+    let is_seen =
+        observed == layout.set.metadata.generation && update_revision(layout.set).is_some();
+    let mut pod = controller_pod(layout.set, name).filter(|_| is_seen)?;
+    let spec = pod.spec.as_mut()?;
     let etcd = spec.containers.iter_mut().find(|etcd| etcd.name == layout.container.name)?;
     // Its log cannot be read while it restarts, but the planner needs the cause of each exit.
     etcd.termination_message_policy = Some("FallbackToLogsOnError".to_owned());
@@ -116,19 +102,7 @@ pub(super) fn joining_pod(layout: &Layout<'_>, name: &str, old_claim: &str) -> O
     if let Some(variables) = &mut etcd.env {
         variables.retain(|variable| variable.name != "ETCD_INITIAL_CLUSTER_STATE");
     }
-    let metadata = named(name, set_spec.template.metadata.clone().unwrap_or_default());
-    let mut pod = Pod { metadata, spec: Some(spec), status: None };
-    let labels = [
-        ("apps.kubernetes.io/pod-index", name.rsplit('-').next()?),
-        ("controller-revision-hash", status.update_revision.as_deref()?),
-        ("statefulset.kubernetes.io/pod-name", name),
-    ];
-    pod.labels_mut().extend(labels.map(|(key, value)| (key.to_owned(), value.to_owned())));
     pod.annotations_mut().insert(REPLACES.to_owned(), old_claim.to_owned());
-    // `blockOwnerDeletion` would need a permission on the finalizers of the set.
-    let mut owner = set.owner_ref(&())?;
-    owner.controller = Some(true);
-    pod.owner_references_mut().push(owner);
     Some(pod)
 }
 
@@ -166,15 +140,4 @@ pub(super) fn dns_record(pod: &Pod, service: &str) -> Option<EndpointSlice> {
 
 pub(super) fn dns_record_name(pod: &str) -> String {
     format!("hcp-join-{pod}")
-}
-
-fn named(name: &str, template: ObjectMeta) -> ObjectMeta {
-    let ObjectMeta { labels, annotations, finalizers, .. } = template;
-    ObjectMeta {
-        name: Some(name.to_owned()),
-        labels,
-        annotations,
-        finalizers,
-        ..ObjectMeta::default()
-    }
 }

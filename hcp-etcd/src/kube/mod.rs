@@ -31,6 +31,7 @@
 
 mod access;
 mod certificates;
+mod controller_pod;
 mod discovery;
 mod environment;
 mod join;
@@ -43,6 +44,7 @@ mod permissions;
 pub mod placement;
 mod pod;
 mod repairer;
+pub(crate) mod restart;
 #[cfg(feature = "backup")]
 mod restore;
 mod settings;
@@ -62,6 +64,9 @@ pub use members::PodMembers;
 pub use obstacle::RepairObstacle;
 pub use repairer::Repairer;
 #[cfg(feature = "backup")]
-pub use restore::{RestorePhase, SetRestore, SetRestoreError, SetRestored};
+pub use restore::{
+    Cancellation, RestorePhase, RestoreProgress, SetRestore, SetRestoreError, SetRestored,
+    StartObstacle, UnfinishedRestore,
+};
 pub use tunnel::Tunnel;
 pub use volumes::{VolumeAction, VolumeChange, VolumeKeeper};

@@ -18,7 +18,7 @@ use serde::Deserialize as _;
 use serde_json::Value;
 
 /// The taint with which a person or a fencing agent confirms that a node is off.
-const OUT_OF_SERVICE: &str = "node.kubernetes.io/out-of-service";
+pub(super) const OUT_OF_SERVICE: &str = "node.kubernetes.io/out-of-service";
 pub const CORDON: &str = "node.kubernetes.io/unschedulable";
 /// These taints only repeat the condition `Ready`.
 const OF_READINESS: [&str; 2] = ["node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"];
@@ -152,6 +152,6 @@ impl Demands {
     }
 }
 
-fn items(list: &Value) -> &[Value] {
+pub(super) fn items(list: &Value) -> &[Value] {
     list.as_array().map_or(&[], Vec::as_slice)
 }

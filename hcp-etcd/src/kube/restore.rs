@@ -1,26 +1,42 @@
 //! [`SetRestore`]: restores the etcd of a `StatefulSet` in place, and edits no template.
 //!
 //! A helper pod beside each member unpacks the data onto its volume. Then a finalizer keeps each
-//! deleted pod, so that the controller cannot start it again, until all members have their data.
+//! deleted pod, so that the controller cannot start it again, until the members have their data.
+//! A minority that cannot be reached keeps the id of the old cluster, so it never gets a quorum again.
 
+mod cancel;
+mod filling;
+mod guard;
 mod helper;
+mod hold;
 mod journal;
+mod observer;
+mod obstacle;
+mod place;
 mod resumption;
 mod steps;
 mod suitability;
 mod survivors;
+mod transfer;
+mod view;
+mod waiting;
 
 use std::fmt;
 
 use k8s_openapi::api::apps::v1::StatefulSet;
-use k8s_openapi::api::core::v1::Pod;
-use kube::api::{Api, PostParams};
 use serde::Serialize;
 
+pub use self::cancel::{Cancellation, UnfinishedRestore};
+use self::guard::Forecast;
+use self::helper::Purpose;
 use self::journal::Journal;
 pub use self::journal::RestorePhase;
-use self::survivors::{check_members, download, revisions, survivor_among};
-use super::discovery::answer;
+use self::observer::Observer;
+pub use self::obstacle::StartObstacle;
+use self::place::SetPlace;
+use self::survivors::{check_members, download, names, revisions, survivor_among};
+use self::view::{MemberView, SetView};
+pub use self::waiting::RestoreProgress;
 use super::layout::Layout;
 use super::shell::ShellError;
 use super::{HostedEtcd, KubeError};
@@ -51,6 +67,7 @@ use crate::topology::MemberName;
 /// # Ok(()) }
 /// ```
 #[derive(Debug, Serialize)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent facts")]
 pub struct SetRestore {
     #[serde(skip)]
     etcd: HostedEtcd,
@@ -69,6 +86,15 @@ pub struct SetRestore {
     /// The members whose revision is unknown.
     silent: Vec<MemberName>,
     is_resumed: bool,
+    risks: Vec<StartObstacle>,
+    /// The data are unpacked after the stop.
+    stops_first: bool,
+    /// An earlier process has stopped the members.
+    #[serde(skip)]
+    has_stopped: bool,
+    /// A majority answers.
+    #[serde(skip)]
+    serves: bool,
 }
 
 /// A restored `StatefulSet` whose members serve the new data.
@@ -81,6 +107,8 @@ pub struct SetRestored {
     pub diagnosis: Diagnosis,
     /// `true` if an earlier process had given the members their data, so that this run has loaded none.
     pub is_repeated: bool,
+    /// The minority that does not serve, usually for lack of a working node or volume. These members may need a repair.
+    pub absent: Vec<MemberName>,
 }
 
 /// An error of the restore of a `StatefulSet`.
@@ -117,6 +145,28 @@ pub enum SetRestoreError {
         /// The cause.
         source: Box<Self>,
     },
+    /// The plan is refused, because the members might not start again.
+    #[error("the restore is refused, and the members are unchanged:\n  {}", obstacles.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n  "))]
+    #[non_exhaustive]
+    CannotStart {
+        /// The reasons, each with its remedy.
+        obstacles: Vec<StartObstacle>,
+    },
+    /// Admission or a quota denies the helper pods.
+    #[error(
+        "the API server denies a helper pod: {answer}; make room for one more pod for each member, or exempt the helpers from that policy"
+    )]
+    #[non_exhaustive]
+    HelperDenied {
+        /// The words of the API server.
+        answer: String,
+    },
+    /// The `StatefulSet` or its namespace is going away. [`SetRestore::cancel_by_name`] frees the pods.
+    #[error(
+        "the StatefulSet or its namespace has been deleted; cancel the restore, which frees its pods"
+    )]
+    #[non_exhaustive]
+    SetDeleted,
 }
 
 impl SetRestore {
@@ -126,7 +176,7 @@ impl SetRestore {
     /// Downloads the data, and makes all checks. Changes nothing.
     ///
     /// # Errors
-    /// [`BackupError::Refused`] with the remedy, and the errors of [`BackupStore::choose`].
+    /// [`BackupError::Refused`] or [`SetRestoreError::CannotStart`] with the remedy, and the errors of [`BackupStore::choose`].
     pub async fn plan(
         etcd: &HostedEtcd,
         store: &BackupStore,
@@ -134,14 +184,33 @@ impl SetRestore {
         helper_image: &str,
     ) -> Result<Self, SetRestoreError> {
         let set = Box::pin(suitability::check(etcd)).await?;
-        let stored = Journal::read(etcd).await?;
+        let place = SetPlace::of(etcd);
+        if Box::pin(cancel::is_going_away(place)).await? {
+            return Err(SetRestoreError::SetDeleted);
+        }
+        let members = etcd.topology().members().iter().map(|member| member.name.to_string());
+        let mut observer = Observer::new(place, members.collect());
+        let view = Box::pin(observer.view()).await?;
+        let stored =
+            Journal::read(place).await?.map(|journal| resumption::corrected(journal, &view));
         let answers = revisions(etcd).await?;
+        let holds_a_pod = view.members.iter().any(MemberView::is_kept_down);
         let mut resumed = stored.clone().filter(|_| !request.anew);
         if let Some(journal) = &resumed
-            && !Box::pin(resumption::binds(journal, etcd, store, request, &answers)).await?
+            && !Box::pin(resumption::binds(journal, holds_a_pod, etcd, store, request, &answers))
+                .await?
         {
             resumed = None;
         }
+        let only_starts =
+            resumed.as_ref().is_some_and(|journal| journal.phase == RestorePhase::Start);
+        // A run that loads no data must not report a success on volumes that are about to go.
+        let keeps_claims =
+            view.members.iter().all(|member| guard::claim_deletion(member).is_none());
+        let has_stopped = holds_a_pod || only_starts && keeps_claims;
+        let of_new_pods = Box::pin(observer.obstacles_to_new_pods(&view)).await;
+        let risks =
+            Forecast::of(&view, of_new_pods, &names(&answers)).into_risks(&view, has_stopped)?;
         if let Some(other) =
             resumed.as_ref().filter(|journal| journal.run.asked != request.data.to_string())
         {
@@ -177,7 +246,7 @@ impl SetRestore {
             Journal::new(raised_revision(latest, run.began), run, stored.as_ref())
         });
         let (etcd, helper_image) = (etcd.clone(), helper_image.to_owned());
-        let plan = Self {
+        let mut plan = Self {
             etcd,
             set,
             source,
@@ -187,9 +256,28 @@ impl SetRestore {
             findings,
             silent,
             is_resumed,
+            risks,
+            stops_first: false,
+            has_stopped,
+            serves: view.is_majority(answers.len()),
         };
-        Box::pin(plan.try_helper()).await?;
+        plan.stops_first = plan.has_exclusive_volumes()?;
+        Box::pin(plan.try_helper(&view)).await?;
         Ok(plan)
+    }
+
+    /// Unpacks the data only after the stop, so etcd is down for longer. Use this if a second mount would
+    /// disturb a running member, as with `SELinux`. By default, only `ReadWriteOncePod` has this order.
+    #[must_use]
+    pub const fn with_stop_first(mut self) -> Self {
+        self.stops_first = true;
+        self
+    }
+
+    /// Returns the reasons why a member may not start, and the checks that could not be made.
+    #[must_use]
+    pub fn risks(&self) -> &[StartObstacle] {
+        &self.risks
     }
 
     /// Returns what the data of this plan leave out, or cannot prove.
@@ -229,23 +317,27 @@ impl SetRestore {
     }
 
     /// Asks the admission of the cluster, before anything is stopped.
-    async fn try_helper(&self) -> Result<(), SetRestoreError> {
-        let layout = self.layout()?;
-        let mut pod =
-            self.helper_pod(&layout, self.etcd.topology().members()[0].name.as_str(), None)?;
-        pod.metadata.generate_name = pod.metadata.name.take();
-        let dry_run = PostParams { dry_run: true, ..PostParams::default() };
-        answer("try to create a helper pod", pods(&self.etcd).create(&dry_run, &pod)).await?;
+    async fn try_helper(&self, view: &SetView) -> Result<(), SetRestoreError> {
+        // The helpers of an earlier process may fill the quota.
+        if let Some(member) = view.members.iter().find(|member| member.helper.is_none())
+            && !self.has_stopped
+        {
+            self.create_helper(view, member, Purpose::Fill, true).await?;
+        }
         Ok(())
     }
 
-    fn layout(&self) -> Result<Layout<'_>, SetRestoreError> {
-        Ok(self.etcd.members().layout(&self.set)?)
+    fn has_exclusive_volumes(&self) -> Result<bool, SetRestoreError> {
+        let modes = self
+            .layout(&self.set)?
+            .claim()
+            .and_then(|claim| claim.spec.as_ref()?.access_modes.clone());
+        Ok(modes.unwrap_or_default().iter().any(|mode| mode == "ReadWriteOncePod"))
     }
-}
 
-fn pods(etcd: &HostedEtcd) -> Api<Pod> {
-    Api::namespaced(etcd.kube.clone(), etcd.namespace())
+    fn layout<'a>(&self, set: &'a StatefulSet) -> Result<Layout<'a>, SetRestoreError> {
+        Ok(self.etcd.members().layout(set)?)
+    }
 }
 
 impl From<RestoreRefusal> for SetRestoreError {
@@ -259,6 +351,7 @@ impl fmt::Display for SetRestore {
         let verb = if self.is_resumed { "Resume the restore of" } else { "Restore" };
         writeln!(f, "{verb} the StatefulSet {}.", self.etcd.topology().name())?;
         writeln!(f, "data: {}", self.source.backup)?;
+        self.risks.iter().try_for_each(|risk| writeln!(f, "warning: {risk}"))?;
         if self.journal.phase == RestorePhase::Start {
             return f.write_str("warning: the members have got these data already, so this run LOADS NO DATA; it only starts and checks the members");
         }
@@ -266,7 +359,7 @@ impl fmt::Display for SetRestore {
         for member in &self.silent {
             writeln!(f, "warning: {member} does not answer, so it is not checked for newer data")?;
         }
-        if self.layout().is_ok_and(|layout| layout.may_leave_on_stop()) {
+        if self.layout(&self.set).is_ok_and(|layout| layout.may_leave_on_stop()) {
             writeln!(
                 f,
                 "warning: the preStop hook may remove members from the old cluster; once the members stop, finish the restore instead of cancelling it"
@@ -274,6 +367,12 @@ impl fmt::Display for SetRestore {
         }
         for (number, phase) in (1..).zip(RestorePhase::ALL) {
             writeln!(f, "  {number}. {phase}")?;
+        }
+        if self.stops_first {
+            writeln!(
+                f,
+                "The first phase only tries the images. The data are unpacked after the stop."
+            )?;
         }
         write!(
             f,
@@ -292,6 +391,12 @@ impl fmt::Display for SetRestored {
         )?;
         if self.is_repeated {
             writeln!(f, "this run has loaded no data; to restore again, repeat the command")?;
+        }
+        for member in &self.absent {
+            writeln!(
+                f,
+                "warning: etcd has to serve without {member}; the cluster does not accept the old data of that member"
+            )?;
         }
         self.diagnosis.fmt(f)
     }

@@ -10,13 +10,14 @@ use std::sync::Arc;
 use hcp_core::Operator;
 use hcp_core::jiff::Timestamp;
 use hcp_etcd::backup::{Backup, Flawed};
+use hcp_etcd::internal::denial::Denial;
+use hcp_etcd::internal::references::MissingReference;
 use hcp_etcd::snapshot::Sha256Digest;
 
 use super::effect::{Effect, Outcome};
 use super::location::{Location, Side};
 use super::reason::{Refusal, Wait};
 use super::view::addresses::ExternalDns;
-use super::view::admission::Denial;
 use super::view::etcd::{Certificates, Etcd, Repairs};
 use super::view::hosts::{ClusterDeployment, Hosts};
 use super::view::hub::Attachment;
@@ -207,6 +208,8 @@ parts! {
     /// The reason why a new run could not pause the cluster.
     PauseObstacle pause_obstacle: Option<String>,
     EtcdCertificates etcd_certificates: Certificates,
+    /// The Secrets and ConfigMaps that etcd and the API servers lack, each with its workload.
+    MissingReferences missing_references: Vec<(String, MissingReference)>,
     Overdrafts overdrafts: Vec<Overdraft>,
     WaitingPods waiting_pods: Vec<WaitingPod>,
     /// The Secrets beside the roots that hold an encryption key, with its name in the API server.

@@ -1,7 +1,6 @@
 //! The objects of a management cluster as plain data. A view has no client and no secret value.
 
 pub(crate) mod addresses;
-pub(crate) mod admission;
 pub(crate) mod etcd;
 pub(crate) mod heartbeats;
 pub(crate) mod hosts;

@@ -132,6 +132,11 @@ impl Chart {
         connect(member, &self.options).await
     }
 
+    /// Returns `true` if the member answers one linearizable read.
+    pub(crate) async fn serves(&self, member: &str) -> bool {
+        Box::pin(try_connect(member, &self.options)).await.is_some()
+    }
+
     /// Checks that all members vote and have all writes, and that the repair has left nothing.
     pub(crate) async fn assert_healed(&self) {
         self.writer.wait_acknowledged(20, PATIENCE).await.unwrap();
@@ -188,10 +193,15 @@ async fn certificates(nodes: &RealNodes, dir: &Path) -> ConnectOptions {
 
 /// Waits until a member answers a linearizable read.
 async fn connect(member: &str, options: &ConnectOptions) -> Client {
+    Box::pin(eventually(member, PATIENCE, async || try_connect(member, options).await))
+        .await
+        .unwrap()
+}
+
+async fn try_connect(member: &str, options: &ConnectOptions) -> Option<Client> {
     let url = format!("https://{member}.peers.db.svc.cluster.local:2379");
-    let read = async || {
-        let mut etcd = Client::connect([&url], Some(options.clone())).await.ok()?;
-        etcd.get("any", None).await.is_ok().then_some(etcd)
-    };
-    Box::pin(eventually(member, PATIENCE, read)).await.unwrap()
+    let mut etcd = Client::connect([&url], Some(options.clone())).await.ok()?;
+    // A member that has never had a quorum does not answer the handshake, which has no timeout.
+    let read = tokio::time::timeout(Duration::from_secs(15), etcd.get("any", None)).await;
+    read.ok()?.is_ok().then_some(etcd)
 }

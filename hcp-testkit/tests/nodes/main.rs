@@ -2,10 +2,14 @@
 
 #![expect(clippy::unwrap_used, clippy::print_stdout, reason = "helpers of tests")]
 
+mod bad_days;
 mod chart;
 mod layouts;
 mod repair;
 mod restore;
+mod set_days;
+mod unfinished;
+mod user;
 
 use std::io::{BufRead as _, BufReader};
 use std::net::TcpStream;

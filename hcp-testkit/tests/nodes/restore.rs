@@ -1,9 +1,8 @@
 //! `hcpctl etcd protect` and `hcpctl etcd restore`, after all members have lost their data.
 
+use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
 use std::time::Duration;
-use std::{env, fs};
 
 use etcd_client::Client;
 use hcp_etcd::MemberName;
@@ -11,79 +10,13 @@ use hcp_testkit::{Ledger, RealNodes, Writer, eventually};
 
 use crate::PATIENCE;
 use crate::chart::Chart;
+use crate::user::User;
 
-const KAMAJI: &str = include_str!("../../../hcp-etcd/tests/data/charts/kamaji.yaml");
-const VCLUSTER: &str = include_str!("../../../hcp-etcd/tests/data/charts/vcluster.yaml");
-const SET: &str = "--statefulset db/kv --tls-secret root";
+pub(crate) const KAMAJI: &str = include_str!("../../../hcp-etcd/tests/data/charts/kamaji.yaml");
+pub(crate) const VCLUSTER: &str = include_str!("../../../hcp-etcd/tests/data/charts/vcluster.yaml");
+pub(crate) const SET: &str = "--statefulset db/kv --tls-secret root";
 /// The permissions of the manual. They allow no change of the `StatefulSet`.
 const PAGE: &str = include_str!("../../../docs/RESTORE-ETCD.md");
-
-/// A user of `hcpctl`, with a store.
-struct User(tempfile::TempDir);
-
-/// A process that is killed when the value is dropped.
-struct Running(Child);
-
-impl User {
-    fn new() -> Self {
-        Self(tempfile::tempdir().unwrap())
-    }
-
-    fn command(&self, line: &str) -> Command {
-        let mut command =
-            Command::new(env::current_exe().unwrap().ancestors().nth(2).unwrap().join("hcpctl"));
-        command.args(line.split_whitespace()).env("HCP_STORE", self.0.path());
-        command
-    }
-
-    fn start(&self, line: &str) -> Running {
-        Running(self.command(line).stdin(Stdio::null()).spawn().unwrap())
-    }
-
-    /// Returns the exit code and all output.
-    fn try_run(&self, line: &str) -> (Option<i32>, String) {
-        let ended = tokio::task::block_in_place(|| self.command(line).output().unwrap());
-        (ended.status.code(), String::from_utf8([ended.stderr, ended.stdout].concat()).unwrap())
-    }
-
-    fn run(&self, line: &str, code: i32) -> String {
-        let (found, output) = self.try_run(line);
-        println!("$ hcpctl {line}\n{output}");
-        assert_eq!(found, Some(code));
-        output
-    }
-
-    async fn sees_in_the_store(&self, words: &str) {
-        let has = async || self.try_run("backup list main").1.contains(words).then_some(());
-        eventually(words, PATIENCE, has).await.unwrap();
-    }
-
-    /// Returns the writes that are ten seconds old.
-    async fn promised(&self, writer: &Writer) -> Ledger {
-        self.sees_in_the_store("recorded from").await;
-        writer.wait_acknowledged(20, PATIENCE).await.unwrap();
-        let promised = writer.ledger();
-        // This is the promise itself, and no wait for an event.
-        tokio::time::sleep(Duration::from_secs(10)).await;
-        promised
-    }
-
-    /// Adds the flags that the refusal of this command names.
-    async fn as_advised(&self, line: &str) -> String {
-        self.sees_in_the_store("taken after a loss").await;
-        let refusal = self.run(line, 1);
-        format!(
-            "{line} {}",
-            refusal.split_once("the loss, add ").unwrap().1.lines().next().unwrap()
-        )
-    }
-}
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        let _ = self.0.kill().and_then(|()| self.0.wait());
-    }
-}
 
 async fn assert_has(promised: &Ledger, member: &str, etcd: Client) {
     assert_eq!(
@@ -175,7 +108,7 @@ async fn a_journal_binds_the_data_only_while_the_members_are_stopped() {
     assert_has(&promised, "kv-0", chart.client("kv-0").await).await;
 }
 
-fn single_member() -> String {
+pub(crate) fn single_member() -> String {
     let (head, others) = VCLUSTER.split_once(",kv-1=").unwrap();
     format!("{head}\n{}", others.split_once('\n').unwrap().1).replace("replicas: 3", "replicas: 1")
 }
@@ -224,7 +157,7 @@ async fn loses_all_and_is_restored(chart: &Chart, kills: &[&str]) {
 }
 
 /// Returns the kubeconfig of a user with the role of the manual.
-async fn restricted_user(chart: &Chart, directory: &Path) -> PathBuf {
+pub(crate) async fn restricted_user(chart: &Chart, directory: &Path) -> PathBuf {
     chart
         .nodes
         .apply(PAGE.split_once("```yaml\n").unwrap().1.split_once("```").unwrap().0)

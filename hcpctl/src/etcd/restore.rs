@@ -7,16 +7,17 @@ use anyhow::{Result, bail};
 use hcp::etcd::backup::{
     Backup, BackupStore, DataChoice, HostOptions, HostRestore, Moment, RestoreRequest,
 };
-use hcp::etcd::kube::SetRestore;
+use hcp::etcd::kube::{Cancellation, SetRestore};
 use hcp::etcd::{EtcdUrl, MemberName};
 use serde_json::json;
 
+use super::next::Subject;
 use super::target::Place;
 use crate::cluster::Kube;
 use crate::consent::Consent;
 use crate::exit::Exit;
 use crate::output::{Output, note};
-use crate::progress::during;
+use crate::progress::{during, reporting};
 use crate::store::{Store, with_programs};
 
 const HOSTS: &str = "On hosts";
@@ -26,6 +27,7 @@ const HOSTS: &str = "On hosts";
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(crate) struct Restore {
     /// The name in the store, or a snapshot file
+    #[arg(required_unless_present = "cancel", default_value = "", hide_default_value = true)]
     name: String,
     /// The backup [default: the newest data, also recorded ones]
     #[arg(long, value_name = "ID")]
@@ -42,12 +44,15 @@ pub(crate) struct Restore {
     /// Go on although a member has newer data
     #[arg(long)]
     ignore_survivor: bool,
-    /// For a StatefulSet: end an unfinished restore that has changed no data, and start the members
+    /// For a StatefulSet: end an unfinished restore that has changed no data, or whose set is deleted
     #[arg(long, conflicts_with_all = ["member", "anew"])]
     cancel: bool,
     /// For a StatefulSet: an image with a shell, for the helper pods
     #[arg(long, value_name = "IMAGE", default_value = SetRestore::HELPER_IMAGE, conflicts_with = "member")]
     helper_image: String,
+    /// For a StatefulSet: mount no volume while its member runs; etcd is down for longer
+    #[arg(long, conflicts_with_all = ["member", "cancel"])]
+    stop_first: bool,
     #[command(flatten)]
     consent: Consent,
     /// The name of this host's member, as for etcd --name
@@ -127,42 +132,63 @@ impl Restore {
     }
 
     async fn restore_set(&self, kube: &Kube, output: Output) -> Result<Exit> {
+        if let Some(name) = self.place.set_name().filter(|_| self.cancel) {
+            return Box::pin(self.cancel(kube, name, output)).await;
+        }
         let found = self.place.stateful_set(kube).await?;
         let (management, etcd, subject) =
             found.ok_or_else(|| Exit::Usage.because("add --member or --statefulset"))?;
-        if self.cancel {
-            let plan = format!(
-                "Cancel the restore of {subject}, and start its members with their old data."
-            );
-            if self.consent.ask(&management, plan, &json!({ "cancel": true }), output).await? {
-                let was_there = Box::pin(SetRestore::cancel(&etcd)).await?;
-                let text =
-                    if was_there { "the restore is cancelled" } else { "no restore is unfinished" };
-                output.either(text, &json!({ "cancelled": was_there }))?;
-                note(format!("next: {}", subject.command("status")));
-            }
-            return Ok(Exit::Done);
-        } else if self.save_survivor {
+        if self.save_survivor {
             let saving = async |store: &BackupStore| {
                 Ok(Box::pin(SetRestore::save_survivor(&etcd, store, &self.name)).await?)
             };
             return self.save(saving, output).await;
         }
         let (store, request) = self.request().await?;
-        let plan = during(
-            "reading the data",
+        let mut plan = reporting(
+            "checking the members, and reading the data",
             Box::pin(SetRestore::plan(&etcd, &store, &request, &self.helper_image)),
         )
         .await?;
+        if self.stop_first {
+            plan = plan.with_stop_first();
+        }
         if !self.consent.ask(&management, &plan, &plan, output).await? {
             return Ok(Exit::Done);
         }
-        let restored = Box::pin(plan.run(|phase| note(format!("{phase}…")))).await?;
+        let restored = Box::pin(plan.run_with_reports(|report| note(report))).await?;
         output.show(&restored)?;
+        if !restored.absent.is_empty() {
+            note(format!(
+                "next, when each member can get a node and a volume: {}",
+                subject.command("repair")
+            ));
+        }
         if !restored.diagnosis.alarms.is_empty() {
             note(format!("next: {}", subject.command("maintain")));
         }
         Ok(Exit::refused_unless(restored.diagnosis.alarms.is_empty()))
+    }
+
+    /// The set and its certificates may be gone, so only the name of the set is used.
+    async fn cancel(&self, kube: &Kube, name: &str, output: Output) -> Result<Exit> {
+        let set = kube.id(name)?;
+        let management = kube.connect().await?;
+        let subject = Subject::StatefulSet { name: set.to_string(), flags: self.place.words() };
+        let plan = format!("Cancel the restore of {subject}, and free its pods.");
+        if self.consent.ask(&management, plan, &json!({ "cancel": true }), output).await? {
+            let cancelling =
+                SetRestore::cancel_by_name(&management.client, &set.namespace, &set.name);
+            let outcome = reporting("freeing the pods", Box::pin(cancelling)).await?;
+            output.either(
+                outcome,
+                &json!({ "cancelled": outcome != Cancellation::Nothing, "outcome": outcome }),
+            )?;
+            if outcome != Cancellation::Abandoned {
+                note(format!("next: {}", subject.command("status")));
+            }
+        }
+        Ok(Exit::Done)
     }
 
     async fn request(&self) -> Result<(BackupStore, RestoreRequest)> {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use hcp::etcd::diagnosis::{Urgency, Verdict};
-use hcp::etcd::kube::HostedEtcd;
+use hcp::etcd::kube::{HostedEtcd, RestorePhase, SetRestore};
 use hcp::etcd::recovery::{Depth, Reason, RecoveryPolicy, plan};
 use hcp::etcd::{Client, Diagnosis};
 use serde_json::json;
@@ -60,8 +60,37 @@ async fn supervised(etcd: &HostedEtcd, subject: &Subject) -> Result<Answer> {
     let client = etcd.client()?;
     client.measure_performance(&mut turn.diagnosis, MEASUREMENT).await;
     turn.diagnosis.warnings = client.warnings(&turn.diagnosis).await;
-    let (text, json) = describe(&turn, subject);
+    let (mut text, mut json) = describe(&turn, subject);
+    if matches!(subject, Subject::StatefulSet { .. }) {
+        match SetRestore::unfinished(etcd).await {
+            Ok(None) => {}
+            Ok(Some(restore)) => {
+                // The plan of a repair does not apply to members that a restore has stopped.
+                text = format!(
+                    "{}\nwarning: {restore}\n{}",
+                    turn.diagnosis,
+                    ways_out(restore.phase, subject)
+                );
+                json["unfinished_restore"] = json!(restore);
+            }
+            Err(error) => {
+                json["restore_not_checked"] = json!(error.to_string());
+                // A role for the status need not read ConfigMaps, and healthy members are not held.
+                if turn.diagnosis.verdict() != Verdict::Healthy {
+                    text = format!("{text}\nnot checked for an unfinished restore: {error}");
+                }
+            }
+        }
+    }
     Answer::new(text, &json, exit(&turn.diagnosis))
+}
+
+fn ways_out(phase: RestorePhase, subject: &Subject) -> String {
+    let resume = "next, unless that restore still runs: repeat its command `hcpctl etcd restore`, without --anew";
+    if phase >= RestorePhase::Swap {
+        return resume.to_owned();
+    }
+    format!("{resume}\nnext, to keep the old data instead: {}", subject.command("restore --cancel"))
 }
 
 async fn unsupervised(client: &Client, subject: &Subject) -> Result<Answer> {

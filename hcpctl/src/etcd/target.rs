@@ -75,6 +75,10 @@ impl Place {
         self.statefulset.is_some()
     }
 
+    pub(super) fn set_name(&self) -> Option<&str> {
+        self.statefulset.as_deref()
+    }
+
     pub(super) async fn hosted(
         &self,
         management: &Connection,
@@ -135,7 +139,7 @@ impl Place {
     }
 
     /// Returns the flags beside `--statefulset`, each after a space.
-    fn words(&self) -> String {
+    pub(super) fn words(&self) -> String {
         let flags = [
             ("container", &self.container),
             ("tls-secret", &self.tls_secret),

@@ -83,6 +83,17 @@ impl Coverage {
     }
 }
 
+#[cfg(feature = "kube")]
+impl Surveyed {
+    /// Returns `true` if the database has another history than its only reference, or has had a mass
+    /// deletion since. The deletion of all keys counts, however few they were.
+    pub(in crate::backup) fn has_lost(&self, reference: &Sample) -> bool {
+        self.continues(CHOSEN) == Continuity::No
+            || self.before_deletion(Some(reference)).is_some()
+            || self.sample.durable_keys == 0 && reference.durable_keys > 0
+    }
+}
+
 /// Returns the standing of a database without a higher revision. `chosen` is the survey of the chosen
 /// data, with the sample of that database as its reference.
 pub(in crate::backup) fn standing_of_older(database: &Surveyed, chosen: &Surveyed) -> Standing {

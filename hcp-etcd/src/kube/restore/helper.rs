@@ -1,23 +1,39 @@
-//! The helper pod of a member: its manifest, its scripts and its states. Pure.
+//! The helper pod of a member: its manifest and its scripts. Pure.
 //!
 //! The image of etcd has no shell. So one container receives the snapshot, the next runs `etcdutl`
 //! in the image of etcd, and the last one waits for the swap.
 
-use k8s_openapi::api::core::v1::{ContainerStatus, Pod};
+mod state;
+
+use std::collections::BTreeMap;
+
+use k8s_openapi::api::core::v1::{Container, Pod, PodSpec};
 use kube::ResourceExt as _;
 use serde_json::{Value, json};
 
+pub(super) use self::state::Helper;
+use super::view::{MemberView, SetView, node_of, volume_of};
 use super::{SetRestore, SetRestoreError};
+use crate::backup::tasks::restore::Run;
 use crate::kube::layout::Layout;
-use crate::kube::placement::Demands;
+use crate::kube::placement::{CORDON, Demands};
 use crate::snapshot::restore::MARK;
 
+const REQUIRED: &str = "requiredDuringSchedulingIgnoredDuringExecution";
+/// The container of a trial that checks the helper image, and the prefix of those that pull an image.
+const TOOLS: &str = "tools";
+const IMAGE: &str = "image-";
+const UNPACK: &str = "unpack";
 pub(super) const RECEIVE: &str = "receive";
 pub(super) const HOLD: &str = "hold";
 /// The label of a helper pod, whose value is the name of the `StatefulSet`, and its annotation with the token of the restore.
 const HELPER: &str = "etcd.hcp/restore-v1";
 /// The room for the write-ahead logs of the new and of the running member, in bytes.
 const LOGS: u64 = 256_000_000;
+
+const FIND_TOOLS: &str = r#"for tool in cat df head mkdir mv rm sleep sync tail wc; do
+    command -v $tool >/dev/null || { echo "the helper image lacks $tool"; exit 1; }
+done"#;
 
 const AWAIT_SNAPSHOT: &str = r#"trap 'rm -rf "$WORK"; exit 143' TERM
 umask 077
@@ -31,9 +47,10 @@ rm -f "$WORK/snapshot.db"
 while :; do sleep 1 & wait; done"#;
 
 /// Each `mv` is one step, and no member runs, so this may be killed at any point and run again.
-pub(super) const SWAP: &str = r#"if [ "$(cat "$DATA/member/$MARK" 2>/dev/null)" != "$TOKEN" ]; then
-    printf %s "$TOKEN" >"$WORK/data/member/$MARK"
-    sync
+pub(super) const SWAP: &str = r#"if [ -d "$WORK/data/member" ]; then printf %s "$TOKEN" >"$WORK/data/member/$MARK"; fi
+sync
+if [ "$(cat "$DATA/member/$MARK" 2>/dev/null)" != "$TOKEN" ]; then
+    [ -d "$WORK/data/member" ]
     for old in "${WAL:-}" ${STALE:-}; do
         if [ -e "$old" ]; then mkdir -p "$DATA/member"; mv "$old" "$DATA/member/"; fi
     done
@@ -45,15 +62,30 @@ fi
 if [ -n "${WAL:-}" ] && [ ! -e "$WAL" ]; then mkdir -p "${WAL%/*}"; mv "$DATA/member/wal" "$WAL"; fi
 sync"#;
 
-/// The state of a helper pod.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) enum Helper {
-    /// It belongs to another restore.
-    Outdated,
-    Waiting(String),
-    Receiving,
-    Ready,
-    Failed(String),
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Purpose {
+    /// The pod has no volume, and only tries the helper image and the images of the template.
+    Trial,
+    Fill,
+}
+
+impl Purpose {
+    pub(super) fn token(self, run: &Run) -> String {
+        run.token() + if self == Self::Trial { "-trial" } else { "" }
+    }
+}
+
+pub(super) fn is_ours(pod: &Pod) -> bool {
+    pod.labels().contains_key(HELPER)
+}
+
+/// Returns `true` if a helper still waits for a node that its member has left.
+pub(super) fn is_misplaced(pod: &Pod, node: Option<&str>) -> bool {
+    let spec = json!(pod.spec);
+    let term = &spec["affinity"]["nodeAffinity"][REQUIRED]["nodeSelectorTerms"][0];
+    let is_pinned = spec["affinity"]["podAntiAffinity"].is_null();
+    let pin = term["matchFields"][0]["values"][0].as_str().filter(|_| is_pinned);
+    node_of(pod).is_none() && pin.is_some() && pin != node
 }
 
 pub(super) fn name_of(member: &str) -> String {
@@ -75,24 +107,73 @@ mv "$WORK/part.$$" "$WORK/snapshot.db""#
 }
 
 impl SetRestore {
-    /// Returns the helper of a member. A volume can be mounted twice, but only on the member's `node`.
-    pub(super) fn helper_pod(
+    /// Returns the helper of a member with each choice of [`resources`], the best choice first.
+    pub(super) fn helper_pods(
         &self,
-        layout: &Layout<'_>,
-        member: &str,
-        node: Option<&str>,
-    ) -> Result<Pod, SetRestoreError> {
+        view: &SetView,
+        member: &MemberView,
+        purpose: Purpose,
+    ) -> Result<Vec<Pod>, SetRestoreError> {
+        let name = &member.name;
         let unreadable = || {
             SetRestoreError::Stalled(format!(
-                "the data directory of {member} cannot be read from the template"
+                "the data directory of {name} cannot be read from the template"
             ))
         };
-        let (data, mount) =
-            layout.data_dir(member).zip(layout.data_mount_of(member)).ok_or_else(unreadable)?;
-        let (run, set, work) =
-            (&self.journal.run, layout.set.name_any(), format!("{data}/restoring-hcp"));
-        let (_, peer_url) =
-            run.members.iter().find(|(name, _)| name.as_str() == member).ok_or_else(unreadable)?;
+        // After the stop, a change of the template must not keep the data from the members.
+        let layout = self.layout(if purpose == Purpose::Trial { &view.set } else { &self.set })?;
+        let template = layout.pod;
+        let (admitted, etcd) = admitted(view, member, &layout);
+        let mut spec = match purpose {
+            Purpose::Trial => self.trial_spec(&layout),
+            Purpose::Fill => self.filling_spec(&layout, name).ok_or_else(unreadable)?,
+        };
+        spec["restartPolicy"] = json!("Never");
+        spec["automountServiceAccountToken"] = json!(false);
+        spec["serviceAccountName"] = json!(template.service_account_name);
+        spec["imagePullSecrets"] = json!(template.image_pull_secrets);
+        spec["securityContext"] = json!(admitted.security_context);
+        spec["priorityClassName"] = json!(template.priority_class_name);
+        spec["nodeSelector"] = json!(template.node_selector);
+        spec["tolerations"] = tolerations(template, member);
+        spec["affinity"] = affinity(&layout, member, view.mounting_node(member));
+        // With the labels of the members, the pod would join their Service.
+        let metadata = json!({
+            "name": name_of(name), "labels": { HELPER: layout.set.name_any() },
+            "annotations": { HELPER: purpose.token(&self.journal.run) },
+        });
+        let variants = resources(etcd, purpose).into_iter().map(|resources| {
+            for list in ["initContainers", "containers"] {
+                for container in spec[list].as_array_mut().into_iter().flatten() {
+                    container["securityContext"] = json!(etcd.security_context);
+                    container["resources"] = resources.clone();
+                    container["terminationMessagePolicy"] = json!("FallbackToLogsOnError");
+                }
+            }
+            serde_json::from_value(json!({ "metadata": metadata, "spec": spec }))
+                .map_err(|_| unreadable())
+        });
+        variants.collect()
+    }
+
+    fn trial_spec(&self, layout: &Layout<'_>) -> Value {
+        let of_template = layout.pod.init_containers.iter().flatten().chain(&layout.pod.containers);
+        let images: BTreeMap<_, _> =
+            of_template.map(|found| (&found.image, &found.image_pull_policy)).collect();
+        let mut containers = vec![self.shell(TOOLS, FIND_TOOLS)];
+        containers.push(json!({ "name": UNPACK, "image": layout.container.image, "command": ["etcdutl", "version"] }));
+        containers.extend(images.into_iter().enumerate().map(|(index, (image, policy))| {
+            json!({ "name": format!("{IMAGE}{index}"), "image": image, "imagePullPolicy": policy, "command": ["etcd", "--version"] })
+        }));
+        json!({ "containers": containers })
+    }
+
+    fn filling_spec(&self, layout: &Layout<'_>, member: &str) -> Option<Value> {
+        let data = layout.data_dir(member)?;
+        let mount = layout.data_mount_of(member)?;
+        let run = &self.journal.run;
+        let work = format!("{data}/restoring-hcp");
+        let (_, peer_url) = run.members.iter().find(|(name, _)| name.as_str() == member)?;
         let wal = layout.wal_dir(member).unwrap_or_default();
         let stale = layout.stale_files().join(" ");
         let variables = [
@@ -104,16 +185,10 @@ impl SetRestore {
             ("TOKEN", &run.token()),
         ]
         .map(|(name, value)| json!({ "name": name, "value": value }));
-        let container = |name: &str, image: Option<&str>, command: Value| {
-            json!({
-                "name": name, "image": image, "command": command, "env": variables, "volumeMounts": [mount],
-                "securityContext": layout.container.security_context,
-                "resources": { "requests": { "cpu": "10m", "memory": "50Mi" } },
-                "terminationMessagePolicy": "FallbackToLogsOnError",
-            })
-        };
-        let shell = |name, script: &str| {
-            container(name, Some(&self.helper_image), json!(["/bin/sh", "-ec", script]))
+        let mounting = |mut container: Value| {
+            container["env"] = json!(variables);
+            container["volumeMounts"] = json!([mount]);
+            container
         };
         let unpack = json!([
             "etcdutl",
@@ -128,98 +203,87 @@ impl SetRestore {
             format!("--bump-revision={}", self.journal.revision - self.source.snapshot.revision),
             "--mark-compacted",
         ]);
-        let template = layout.pod;
-        let mut tolerations = json!(template.tolerations.clone().unwrap_or_default());
-        if let (Some(all), Some(_)) = (tolerations.as_array_mut(), node) {
-            // The member's node may be cordoned.
-            all.push(json!({ "operator": "Exists", "effect": "NoSchedule" }));
-        }
-        // With the labels of the members, the pod would join their Service.
-        let pod = json!({
-            "metadata": { "name": name_of(member), "labels": { HELPER: set }, "annotations": { HELPER: run.token() } },
-            "spec": {
-                "initContainers": [shell(RECEIVE, AWAIT_SNAPSHOT), container("unpack", layout.container.image.as_deref(), unpack)],
-                "containers": [shell(HOLD, AWAIT_SWAP)],
-                "volumes": [{ "name": mount.name, "persistentVolumeClaim": { "claimName": format!("{}-{member}", mount.name) } }],
-                "restartPolicy": "Never",
-                "automountServiceAccountToken": false,
-                "serviceAccountName": template.service_account_name,
-                "imagePullSecrets": template.image_pull_secrets,
-                "securityContext": template.security_context,
-                "priorityClassName": template.priority_class_name,
-                "nodeSelector": template.node_selector,
-                "tolerations": tolerations,
-                "affinity": affinity(layout, node),
-            },
-        });
-        serde_json::from_value(pod).map_err(|_| unreadable())
+        let unpack = json!({ "name": UNPACK, "image": layout.container.image, "command": unpack });
+        Some(json!({
+            "initContainers": [mounting(self.shell(RECEIVE, AWAIT_SNAPSHOT)), mounting(unpack)],
+            "containers": [mounting(self.shell(HOLD, AWAIT_SWAP))],
+            "volumes": [{ "name": mount.name, "persistentVolumeClaim": { "claimName": format!("{}-{member}", mount.name) } }],
+        }))
+    }
+
+    fn shell(&self, name: &str, script: &str) -> Value {
+        json!({ "name": name, "image": self.helper_image, "command": ["/bin/sh", "-ec", script] })
     }
 }
 
-/// A helper decides the place of a new volume, so the helpers keep apart as the members do.
-fn affinity(layout: &Layout<'_>, node: Option<&str>) -> Value {
-    const REQUIRED: &str = "requiredDuringSchedulingIgnoredDuringExecution";
-    if let Some(node) = node {
-        let name = json!({ "key": "metadata.name", "operator": "In", "values": [node] });
-        return json!({ "nodeAffinity": { REQUIRED: { "nodeSelectorTerms": [{ "matchFields": [name] }] } } });
+/// Returns a member's pod and container as admission has made them. OpenShift sets their user and labels.
+fn admitted<'a>(
+    view: &'a SetView,
+    member: &'a MemberView,
+    layout: &Layout<'a>,
+) -> (&'a PodSpec, &'a Container) {
+    let pods = member.pod.as_deref().into_iter().chain(view.pods());
+    let mut specs = pods.filter(|pod| !view.is_outdated(pod)).filter_map(|pod| pod.spec.as_ref());
+    let found = specs.find_map(|spec| {
+        Some((spec, spec.containers.iter().find(|found| found.name == layout.container.name)?))
+    });
+    found.unwrap_or((layout.pod, layout.container))
+}
+
+/// A quota may demand limits, or lack the room for those of the member. A `LimitRange` may demand
+/// higher requests, which the node may lack the room for.
+fn resources(member: &Container, purpose: Purpose) -> Vec<Value> {
+    let own = member.resources.clone().unwrap_or_default();
+    let [requests, limits] = [own.requests, own.limits].map(|all| {
+        let mut all = all.unwrap_or_default();
+        all.retain(|name, _| ["cpu", "memory", "ephemeral-storage"].contains(&name.as_str()));
+        all
+    });
+    let little = json!({ "cpu": "10m", "memory": "50Mi" });
+    let mut choices = vec![
+        json!({ "requests": little, "limits": limits }),
+        json!({ "requests": little }),
+        json!({ "requests": requests, "limits": limits }),
+    ];
+    if purpose == Purpose::Trial {
+        // The containers of a trial run together, so their resources add up.
+        let requests = json!({ "cpu": "2m", "memory": "12Mi" });
+        choices.insert(
+            0,
+            json!({ "requests": requests, "limits": { "cpu": "200m", "memory": "128Mi" } }),
+        );
     }
+    choices
+}
+
+/// The node of the member or of its volume may be cordoned. A new volume must not get such a node.
+fn tolerations(template: &PodSpec, member: &MemberView) -> Value {
+    let mut all: Vec<_> = template.tolerations.iter().flatten().map(|own| json!(own)).collect();
+    if member.pod.as_deref().and_then(node_of).is_some() {
+        all.push(json!({ "operator": "Exists", "effect": "NoSchedule" }));
+    } else if member.claims.iter().any(|claim| volume_of(claim).is_some()) {
+        all.push(json!({ "key": CORDON, "operator": "Exists", "effect": "NoSchedule" }));
+    }
+    all.into()
+}
+
+/// A volume can be mounted twice, but only on one node. A helper decides the place of a new volume,
+/// so the helpers keep apart as the members do.
+fn affinity(layout: &Layout<'_>, member: &MemberView, mounting_node: Option<&str>) -> Value {
+    let term = |node| json!({ "matchFields": [{ "key": "metadata.name", "operator": "In", "values": [node] }] });
+    if let Some(node) = mounting_node {
+        return json!({ "nodeAffinity": { REQUIRED: { "nodeSelectorTerms": [term(node)] } } });
+    }
+    let last_node = member.pod.as_deref().and_then(node_of);
+    let preferred = last_node.map(|node| json!([{ "weight": 100, "preference": term(node) }]));
     let demands = Demands::read(&json!({ "spec": layout.pod }));
     let others = json!({ "matchLabels": { HELPER: layout.set.name_any() } });
-    let apart: Vec<_> = demands
-        .spread
-        .iter()
-        .map(|key| json!({ "topologyKey": key, "labelSelector": others }))
-        .collect();
-    json!({ "nodeAffinity": { REQUIRED: demands.affinity }, "podAntiAffinity": { REQUIRED: apart } })
-}
-
-impl Helper {
-    pub(super) fn of(pod: &Pod, token: &str) -> Self {
-        if pod.metadata.deletion_timestamp.is_some() {
-            return Self::Waiting("is terminating".to_owned());
-        } else if pod.annotations().get(HELPER).is_none_or(|own| own != token) {
-            return Self::Outdated;
-        }
-        let status = pod.status.clone().unwrap_or_default();
-        let containers =
-            || status.init_container_statuses.iter().chain(&status.container_statuses).flatten();
-        let runs = |name| {
-            containers().any(|it| {
-                it.name == name && it.state.as_ref().is_some_and(|state| state.running.is_some())
-            })
-        };
-        if let Some(problem) = containers().find_map(problem_of) {
-            return Self::Failed(problem);
-        } else if matches!(status.phase.as_deref(), Some("Failed" | "Succeeded")) {
-            return Self::Failed(
-                status.message.clone().unwrap_or_else(|| "it has ended".to_owned()),
-            );
-        } else if runs(HOLD) {
-            return Self::Ready;
-        } else if runs(RECEIVE) {
-            return Self::Receiving;
-        }
-        let mut conditions = status.conditions.iter().flatten();
-        let unmet = conditions
-            .find(|condition| condition.status == "False")
-            .and_then(|it| it.message.as_deref());
-        Self::Waiting(format!("is not ready: {}", unmet.unwrap_or("see its events")))
-    }
-}
-
-fn problem_of(container: &ContainerStatus) -> Option<String> {
-    let state = container.state.as_ref()?;
-    let (reason, message) =
-        if let Some(ended) = state.terminated.as_ref().filter(|ended| ended.exit_code != 0) {
-            (ended.reason.as_deref()?, &ended.message)
-        } else {
-            let waiting = state.waiting.as_ref()?;
-            let passes = |reason: &str| {
-                ["ContainerCreating", "PodInitializing", "ErrImagePull"].contains(&reason)
-            };
-            (waiting.reason.as_deref().filter(|reason| !passes(reason))?, &waiting.message)
-        };
-    let last_words =
-        message.as_deref().unwrap_or_default().trim().lines().next_back().unwrap_or_default();
-    Some(format!("container {}: {reason}: {}", container.name, last_words.escape_debug()))
+    // The terms may concern other pods, so they do not apply to a member that has had a node.
+    let keys = demands.spread.iter().filter(|_| last_node.is_none());
+    let apart: Vec<_> =
+        keys.map(|key| json!({ "topologyKey": key, "labelSelector": others })).collect();
+    json!({
+        "nodeAffinity": { REQUIRED: demands.affinity, "preferredDuringSchedulingIgnoredDuringExecution": preferred },
+        "podAntiAffinity": { REQUIRED: apart },
+    })
 }

@@ -2,13 +2,15 @@
 
 use std::fmt;
 
+use futures_util::FutureExt as _;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::{Api, DeleteParams, ObjectMeta, PostParams};
 use serde::{Deserialize, Serialize};
 
+use super::place::{SetPlace, accepting};
 use crate::backup::tasks::restore::Run;
+use crate::kube::KubeError;
 use crate::kube::discovery::answer;
-use crate::kube::{HostedEtcd, KubeError};
 
 const FORMAT: u32 = 1;
 const KEY: &str = "journal.json";
@@ -35,6 +37,9 @@ pub(super) struct Journal {
     /// The revision at which the cluster starts.
     pub(super) revision: u64,
     pub(super) run: Run,
+    /// The members that have got no data. An older program ignores this field, and waits for all members.
+    #[serde(default, rename = "left_out_1", skip_serializing_if = "Vec::is_empty")]
+    pub(super) left_out: Vec<String>,
     /// The version of the ConfigMap. Two processes cannot both change it.
     #[serde(skip)]
     version: Option<String>,
@@ -62,12 +67,17 @@ impl Journal {
             phase: phase.unwrap_or(RestorePhase::Prepare),
             revision,
             run,
+            left_out: Vec::new(),
             version,
         }
     }
 
-    pub(super) async fn read(etcd: &HostedEtcd) -> Result<Option<Self>, KubeError> {
-        let (maps, name) = place(etcd);
+    pub(super) fn members(&self) -> Vec<String> {
+        self.run.members.iter().map(|(name, _)| name.to_string()).collect()
+    }
+
+    pub(super) async fn read(place: SetPlace<'_>) -> Result<Option<Self>, KubeError> {
+        let (maps, name) = map_of(place);
         let Some(map) = answer(format!("get ConfigMap {name}"), maps.get_opt(&name)).await? else {
             return Ok(None);
         };
@@ -85,8 +95,8 @@ impl Journal {
         serde_json::from_str::<Self>(json).ok().filter(|journal| journal.format == FORMAT)
     }
 
-    pub(super) async fn write(&mut self, etcd: &HostedEtcd) -> Result<(), KubeError> {
-        let ((maps, name), post) = (place(etcd), PostParams::default());
+    pub(super) async fn write(&mut self, place: SetPlace<'_>) -> Result<(), KubeError> {
+        let ((maps, name), post) = (map_of(place), PostParams::default());
         let map = ConfigMap {
             metadata: ObjectMeta {
                 name: Some(name.clone()),
@@ -109,19 +119,18 @@ impl Journal {
         Ok(())
     }
 
-    pub(super) async fn delete(etcd: &HostedEtcd) -> Result<(), KubeError> {
-        let (maps, name) = place(etcd);
-        answer(format!("delete ConfigMap {name}"), maps.delete(&name, &DeleteParams::default()))
-            .await
-            .map(drop)
+    pub(super) async fn delete(place: SetPlace<'_>) -> Result<(), KubeError> {
+        let (maps, name) = map_of(place);
+        answer(
+            format!("delete ConfigMap {name}"),
+            maps.delete(&name, &DeleteParams::default()).map(accepting(&[404])),
+        )
+        .await
     }
 }
 
-fn place(etcd: &HostedEtcd) -> (Api<ConfigMap>, String) {
-    (
-        Api::namespaced(etcd.kube.clone(), etcd.namespace()),
-        format!("hcp-restore-{}", etcd.names.set),
-    )
+fn map_of(place: SetPlace<'_>) -> (Api<ConfigMap>, String) {
+    (place.api(), format!("hcp-restore-{}", place.name))
 }
 
 impl fmt::Display for RestorePhase {
@@ -138,6 +147,14 @@ impl fmt::Display for RestorePhase {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_frozen_journal_of_a_majority_names_the_other_member() {
+        let frozen = include_str!("../../../tests/data/released/set-restore-left-out.json");
+        let journal = Journal::parse(frozen).unwrap();
+        assert_eq!(journal.left_out, ["m0"]);
+        assert_eq!(serde_json::json!(journal), frozen.parse::<serde_json::Value>().unwrap());
+    }
 
     #[test]
     fn the_journal_of_format_1_opens_and_a_newer_one_does_not() {

@@ -2,16 +2,24 @@
 
 use super::SetRestoreError;
 use super::journal::{Journal, RestorePhase};
-use super::steps::holds_a_pod;
 use super::survivors::{Answer, download};
-use crate::backup::tasks::restore::{RestoredData, Source};
+use super::view::SetView;
+use crate::backup::tasks::restore::{RestoredData, Review, Source};
 use crate::backup::{BackupStore, RestoreRequest};
 use crate::kube::HostedEtcd;
-use crate::snapshot::{RestoreError, inspect};
+
+/// Goes back to the swap if a member that is still held would start without its volume.
+pub(super) fn corrected(mut journal: Journal, view: &SetView) -> Journal {
+    if view.members.iter().any(|member| member.is_kept_down() && member.deleted_claim().is_some()) {
+        journal.phase = journal.phase.min(RestorePhase::Swap);
+    }
+    journal
+}
 
 /// A journal binds from the stop of the first member, until etcd has used the data and lost them again.
 pub(super) async fn binds(
     journal: &Journal,
+    holds_a_pod: bool,
     etcd: &HostedEtcd,
     store: &BackupStore,
     request: &RestoreRequest,
@@ -19,12 +27,12 @@ pub(super) async fn binds(
 ) -> Result<bool, SetRestoreError> {
     match journal.phase {
         RestorePhase::Prepare => return Ok(false),
-        RestorePhase::Stop => return Ok(holds_a_pod(etcd, journal).await?),
+        RestorePhase::Stop => return Ok(holds_a_pod),
         RestorePhase::Swap => return Ok(true),
         RestorePhase::Start => {}
     }
     let Some((newest, id)) = answers.first() else { return Ok(true) };
-    if holds_a_pod(etcd, journal).await? {
+    if holds_a_pod {
         return Ok(true);
     } else if newest.revision < journal.revision || journal.run.asked != request.data.to_string() {
         return Ok(false);
@@ -34,8 +42,9 @@ pub(super) async fn binds(
     let restored =
         Box::pin(Source::open(store, request, Some(&journal.run), RestoredData::Absent)).await?;
     let (_scratch, file) = download(etcd, store, &newest.member, *id).await?;
-    let present = store.blocking(move || Ok(inspect(&file).map_err(RestoreError::from)?)).await?;
-    Ok(present.keys >= restored.snapshot.keys.div_ceil(2))
+    let review = Box::pin(Review::new(store, request, &restored, RestoredData::Absent)).await?;
+    // Without a proof of the loss, the journal binds: that run destroys nothing, and says that it loads no data.
+    Ok(!Box::pin(review.is_lost_in(&file)).await?)
 }
 
 /// Returns the state of the last restore's data on the members. The choice of data reports a store that fails.

@@ -25,6 +25,10 @@ pub(super) async fn revisions(etcd: &HostedEtcd) -> Result<Vec<Answer>, KubeErro
     Ok(answers)
 }
 
+pub(super) fn names(answers: &[Answer]) -> Vec<String> {
+    answers.iter().map(|(survivor, _)| survivor.member.to_string()).collect()
+}
+
 /// Refuses if a member is a survivor.
 pub(super) async fn check_members(
     review: &mut Review<'_>,

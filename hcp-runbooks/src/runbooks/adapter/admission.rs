@@ -1,8 +1,8 @@
 //! Asks the API server, with dry runs, whether it would create what a run needs. Changes nothing.
 
-use futures_util::future::try_join_all;
-use http::Request;
-use http::header::CONTENT_TYPE;
+use hcp_etcd::internal::admission::{self, REPLICA_CONTROLLER, SET_CONTROLLER, dry_run};
+use hcp_etcd::internal::denial::{Asker, Denial};
+use hcp_etcd::internal::references::{MissingReference, missing};
 use kube::ResourceExt as _;
 use kube::api::DynamicObject;
 use serde_json::{Value, json};
@@ -12,10 +12,9 @@ use super::objects::Objects;
 use super::script::{RESTORE_SCRIPT, script_container, with_container};
 use crate::runbooks::error::Fault;
 use crate::runbooks::rules::fitness::ESSENTIAL;
-use crate::runbooks::view::admission::{Asker, Denial};
 use crate::runbooks::view::object::items;
 use crate::runbooks::view::roots::Roots;
-use crate::runbooks::view::workloads::{DEPLOYMENT, ETCD, STATEFUL_SET};
+use crate::runbooks::view::workloads::{DEPLOYMENT, ETCD, RESTORE, SERVERS, STATEFUL_SET};
 
 /// Tries a pod of each essential Deployment, and of etcd without and with the restore script.
 pub(super) async fn denials(at: Connection<'_>) -> Result<Vec<Denial>, Fault> {
@@ -25,8 +24,8 @@ pub(super) async fn denials(at: Connection<'_>) -> Result<Vec<Denial>, Fault> {
     let set = at.in_plane("apps/v1", STATEFUL_SET).get(ETCD).await?;
     let members = set.iter().flat_map(members).map(|pod| (ETCD.to_owned(), pod));
     let (replicas, members) = (replicas.collect(), members.collect());
-    let mut found = try_pods(at, "statefulset-controller", members).await?;
-    found.extend(try_pods(at, "replicaset-controller", replicas).await?);
+    let mut found = try_pods(at, SET_CONTROLLER, members).await?;
+    found.extend(try_pods(at, REPLICA_CONTROLLER, replicas).await?);
     found.dedup_by(|later, first| {
         later.workload == first.workload && first.is_proof >= later.is_proof
     });
@@ -39,38 +38,36 @@ async fn try_pods(
     controller: &str,
     pods: Vec<(String, Value)>,
 ) -> Result<Vec<Denial>, Fault> {
-    let account = format!("system:serviceaccount:kube-system:{controller}");
-    let (user, asker) = if can_impersonate(at, &account).await {
-        (Some(&*account), Asker::Controller)
+    let asker = if admission::can_impersonate(at.client, controller).await {
+        Asker::Controller
     } else {
-        (None, Asker::Caller { has_constraints: has_constraints(at).await? })
+        admission::caller(&at.in_plane("v1", "Pod").list_with(|pod| Some(pod.metadata)).await?)
     };
-    let path = &format!("/api/v1/namespaces/{}/pods", at.namespace);
-    let try_pod = |(workload, pod): (String, Value)| async move {
-        match dry_run(at, path, &pod, user).await {
-            Err(kube::Error::Api(status)) => {
-                Ok(Denial::of(&workload, asker, status.code, &status.message))
-            }
-            answer => answer.map(|_| None).map_err(Fault::api(format!("try a pod of {workload}"))),
+    let denials = admission::try_pods(at.client, at.namespace, controller, asker, pods).await;
+    denials.map_err(Fault::api("try the pods of the control plane"))
+}
+
+/// Returns the Secrets and ConfigMaps that the templates of etcd and of the API servers lack.
+pub(super) async fn references(
+    at: Connection<'_>,
+) -> Result<Vec<(String, MissingReference)>, Fault> {
+    let mut workloads = at.in_plane("apps/v1", DEPLOYMENT).list().await?;
+    workloads.retain(|found| SERVERS.contains(&&*found.name_any()));
+    workloads.extend(at.in_plane("apps/v1", STATEFUL_SET).get(ETCD).await?);
+    let mut found = Vec::new();
+    for workload in workloads {
+        for reference in
+            missing(at.client, at.namespace, &workload.data["spec"]["template"]["spec"]).await
+        {
+            found.push((
+                workload.name_any(),
+                reference.map_err(Fault::api("get a Secret or a ConfigMap"))?,
+            ));
         }
-    };
-    let requests: Vec<_> = pods.into_iter().map(try_pod).collect();
-    Ok(try_join_all(requests).await?.into_iter().flatten().collect())
-}
-
-/// Asks the server for the name that it sees, because a proxy may drop or replace the header.
-async fn can_impersonate(at: Connection<'_>, user: &str) -> bool {
-    let review = json!({ "apiVersion": "authentication.k8s.io/v1", "kind": "SelfSubjectReview" });
-    let answer =
-        dry_run(at, "/apis/authentication.k8s.io/v1/selfsubjectreviews", &review, Some(user)).await;
-    answer.is_ok_and(|answer| answer["status"]["userInfo"]["username"] == user)
-}
-
-/// Returns `true` unless the running pods show that OpenShift's admission has not seen them.
-async fn has_constraints(at: Connection<'_>) -> Result<bool, Fault> {
-    let has_mark = |pod: DynamicObject| Some(pod.annotations().contains_key("openshift.io/scc"));
-    let marks = at.in_plane("v1", "Pod").list_with(has_mark).await?;
-    Ok(marks.is_empty() || marks.contains(&true))
+    }
+    // A restore creates and deletes its own Secret.
+    found.retain(|(_, reference)| reference.name != RESTORE);
+    Ok(found)
 }
 
 /// Returns the reasons for which this side would not create the namespaces or the roots of the other side.
@@ -78,7 +75,7 @@ pub(super) async fn copy_denials(at: Connection<'_>, roots: &Roots) -> Result<Ve
     let mut found = Vec::new();
     for (collection, object) in super::copy::first_objects(at, roots).await? {
         let objects = Objects::of(at.client, &collection);
-        match dry_run(at, objects.api.resource_url(), &object, None).await {
+        match dry_run(at.client, objects.api.resource_url(), &object, None).await {
             // The namespace of a root is missing, or a name is taken. Other checks judge both.
             Err(kube::Error::Api(status)) if matches!(status.code, 404 | 409) => {}
             Err(kube::Error::Api(status)) => {
@@ -92,22 +89,6 @@ pub(super) async fn copy_denials(at: Connection<'_>, roots: &Roots) -> Result<Ve
         }
     }
     Ok(found)
-}
-
-async fn dry_run(
-    at: Connection<'_>,
-    path: &str,
-    object: &Value,
-    user: Option<&str>,
-) -> kube::Result<Value> {
-    let mut request =
-        Request::post(format!("{path}?dryRun=All")).header(CONTENT_TYPE, "application/json");
-    if let Some(user) = user {
-        request = request.header("Impersonate-User", user);
-    }
-    at.client
-        .request(request.body(object.to_string().into_bytes()).map_err(kube::Error::HttpError)?)
-        .await
 }
 
 /// Returns a pod of the template. Policies often reject a pod without an owner.

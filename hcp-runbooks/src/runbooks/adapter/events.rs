@@ -2,12 +2,12 @@
 
 use hcp_core::jiff::Timestamp;
 use hcp_core::list_in_pages;
+use hcp_etcd::internal::denial::one_line;
 use k8s_openapi::api::core::v1::{Event, Pod};
 use kube::api::{ListParams, ObjectMeta};
 
 use super::connection::Connections;
 use crate::runbooks::reason::Wait;
-use crate::runbooks::view::admission::one_line;
 
 /// Returns a line with the newest Warning about the awaited workload, its pods or its claims.
 pub(crate) async fn explain(

@@ -104,6 +104,7 @@ pub(crate) async fn read(
         Part::ManagementNodes => view.management_nodes = seen!(placement::nodes(at)),
         Part::MemberVolumes => view.member_volumes = seen!(placement::volumes(at)),
         Part::Denials => view.denials = seen!(admission::denials(at)),
+        Part::MissingReferences => view.missing_references = seen!(admission::references(at)),
         Part::CopyDenials => view.copy_denials = seen!(copy_denials(at)),
         Part::HomeIsDeleted => view.home_is_deleted = seen!(home_is_deleted(at)),
         Part::PauseObstacle => view.pause_obstacle = seen!(pausing::obstacle(at)),

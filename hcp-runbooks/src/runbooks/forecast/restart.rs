@@ -1,11 +1,14 @@
 //! Can all that a run stops start again?
 
+use hcp_etcd::internal::denial::Denial;
+use hcp_etcd::internal::references::MissingReference;
+use hcp_etcd::internal::scheduling::Consequence;
+
 use super::{Forecast, Stops};
 use crate::runbooks::decision::{Decision, Site, if_answered};
 use crate::runbooks::effect::{joined, some_of};
 use crate::runbooks::reason::{Refusal, Risk, Unplaced};
 use crate::runbooks::rules::placement;
-use crate::runbooks::view::admission::Denial;
 use crate::runbooks::view::placement::Overdraft;
 use crate::runbooks::view::workloads::Workload;
 
@@ -32,6 +35,7 @@ pub(super) fn check(site: Site<'_>, stops: Stops, found: &mut Forecast) -> Decis
     quotas(site, is_restore, found)?;
     templates(site, &stopped, is_restore, found)?;
     let Some(etcd) = workloads.etcd_workload().filter(|_| is_restore) else { return Ok(()) };
+    references(site, found)?;
     if sees_nodes {
         found.checked("the nodes of etcd's volumes", site.member_volumes())?;
         let lowest = pods.iter().map(|pod| pod.priority).min().unwrap_or(0);
@@ -51,15 +55,7 @@ fn templates(
     found: &mut Forecast,
 ) -> Decision {
     let workloads = site.workloads()?;
-    // The pods stay ready for a while after etcd has lost its quorum, so etcd itself is asked, too.
-    let would_harm = || -> Decision<bool> {
-        let has_quorum =
-            workloads.etcd_workload().is_some_and(|etcd| etcd.ready > etcd.replicas / 2);
-        Ok(is_restore
-            && workloads.serves_api()
-            && has_quorum
-            && if_answered(site.etcd())?.is_none_or(|etcd| etcd.health.revision.is_some()))
-    };
+    let would_harm = || -> Decision<bool> { Ok(is_restore && serves(site)?) };
     // A move refuses every rollout, and `etcd_can_restart` judges the rollout of etcd.
     for server in workloads
         .servers()
@@ -94,6 +90,29 @@ fn templates(
     Ok(())
 }
 
+/// The pods stay ready for a while after etcd has lost its quorum, so etcd itself is asked, too.
+fn serves(site: Site<'_>) -> Decision<bool> {
+    let workloads = site.workloads()?;
+    let has_quorum = workloads.etcd_workload().is_some_and(|etcd| etcd.ready > etcd.replicas / 2);
+    Ok(workloads.serves_api()
+        && has_quorum
+        && if_answered(site.etcd())?.is_none_or(|etcd| etcd.health.revision.is_some()))
+}
+
+fn references(site: Site<'_>, found: &mut Forecast) -> Decision {
+    let missing =
+        found.checked("the Secrets and ConfigMaps of new pods", site.missing_references())?;
+    let remedy = MissingReference::REMEDY;
+    for (name, cause) in missing.into_iter().flatten().cloned() {
+        if serves(site)? {
+            found.refusals.push(Refusal::ReferenceMissing { name, cause, remedy });
+        } else {
+            found.risks.push(Risk::StartLacksReference { name, cause, remedy });
+        }
+    }
+    Ok(())
+}
+
 fn members(site: Site<'_>, etcd: &Workload, found: &mut Forecast) -> Decision {
     let unplaced = placement::unplaced_members(site)?;
     let count = site.workloads()?.etcd.as_ref().and_then(|set| set.members);
@@ -103,14 +122,12 @@ fn members(site: Site<'_>, etcd: &Workload, found: &mut Forecast) -> Decision {
     let mut lost = Vec::new();
     for (member, cause) in unplaced {
         let serves = has_quorum && etcd.pod(&member).is_some_and(|pod| pod.is_ready);
-        match cause {
-            // It is the labels of the running member's node that have changed.
-            Unplaced::VolumeLost { .. } if serves => {
-                found.refusals.push(cannot_start(&member, Unplaced::NoNode));
+        match Consequence::of(cause, serves, has_majority) {
+            Consequence::Refusal(cause) => found.refusals.push(cannot_start(&member, cause)),
+            Consequence::NeedsVolume(_) => lost.push(member),
+            Consequence::LeftOut(cause) => {
+                found.risks.push(Risk::MemberLeft { member, cause: cause.to_string() });
             }
-            Unplaced::VolumeLost { .. } if !has_majority => lost.push(member),
-            _ if serves || !has_majority => found.refusals.push(cannot_start(&member, cause)),
-            _ => found.risks.push(Risk::MemberLeft { member, cause: cause.to_string() }),
         }
     }
     if !lost.is_empty() {

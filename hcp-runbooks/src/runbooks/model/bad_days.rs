@@ -6,6 +6,8 @@
 use std::collections::BTreeSet;
 
 use fastrand::Rng;
+use hcp_etcd::internal::denial::{Asker, Denial};
+use hcp_etcd::kube::placement::CORDON;
 use serde_json::{from_value, json};
 
 use super::process::{Direction, Exit, Modelled, Run, attempt};
@@ -22,8 +24,7 @@ use crate::runbooks::recover::state::RecoverState;
 use crate::runbooks::restore::decide::left;
 use crate::runbooks::restore::state::RestoreState;
 use crate::runbooks::safe_remedy::{SafeRemedy, decide};
-use crate::runbooks::view::admission::{Asker, Denial};
-use crate::runbooks::view::placement::{CORDON, NodeState, Overdraft};
+use crate::runbooks::view::placement::{NodeState, Overdraft};
 use crate::runbooks::view::workloads::{API_SERVER, ETCD};
 
 /// Something that has happened to a cluster. Numbers are those of nodes, members or machines.

@@ -1,5 +1,6 @@
 //! One row for each refusal and warning of a restore's forecast.
 
+use hcp_etcd::internal::references::MissingReference;
 use serde_json::{Value, from_value, json};
 
 use super::bad_days::Trouble::{self, ArgoCd, Cordoned, Dead, Gone, Rolled, Upgraded};
@@ -31,12 +32,23 @@ fn demand(view: &mut SiteView, workload: &str, mut spec: Value) {
     view.workload(workload).demands = Demands::read(&json!({ "spec": spec }));
 }
 
+fn lose_secret(view: &mut SiteView) {
+    let secret = MissingReference { kind: "Secret", name: "tls".to_owned(), key: None };
+    view.missing_references.push((ETCD.to_owned(), secret));
+}
+
 #[rustfmt::skip]
 const ROWS: &[Row] = &[
     ("", &[], |_| {}),
     ("", &[Cordoned(4), Dead(5)], |_| {}),
     ("cannot-start-again", &[Cordoned(1)], |_| {}),
     ("pods-denied", &[Trouble::Denied(ETCD)], |_| {}),
+    ("reference-missing", &[], lose_secret),
+    ("start-lacks-reference not-checked", &[], |view| {
+        lose_secret(view);
+        view.etcd.health.revision = None;
+    }),
+    ("not-checked", &[], |view| view.missing_references = Seen::Unreachable(Failure::default())),
     ("", &[Trouble::Denied("kube-scheduler")], |_| {}),
     ("admission-unproven", &[Trouble::Denied(ETCD)], |view| view.denials[0].is_proof = false),
     ("start-denied template-unproven not-checked", &[Trouble::Denied(ETCD), Trouble::StuckRollout], |view| view.etcd.health.revision = None),

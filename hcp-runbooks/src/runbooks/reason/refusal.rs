@@ -2,7 +2,10 @@
 
 use hcp_core::jiff::Timestamp;
 
-use super::placement::{Unplaced, fence};
+use hcp_etcd::internal::quota::raising;
+use hcp_etcd::internal::references::MissingReference;
+
+use super::placement::{Unplaced, fence, placing};
 use super::remedy::{
     ANEW, BY_HAND, Change, GIVE_UP, PLATFORMS, Remedy, STUCK_RECOVERY, TOUCH_NOTHING,
 };
@@ -223,12 +226,17 @@ reasons! {
         place: "{namespace}/{name}",
         problem: "{name} could not start after a stop, because {cause}",
         remedy: "{remedy}",
-        commands: cause.commands(cluster),
+        commands: placing(cause, cluster),
     }
     PodsDenied { name: String, answer: String } = "pods-denied" {
         place: "{namespace}/{name}",
         problem: "{name} could not start after a stop, because the API server denies its pods: {answer}",
         remedy: "exempt namespace {namespace} from that policy, or repair the webhook",
+    }
+    ReferenceMissing { name: String, cause: MissingReference, remedy: &'static str } = "reference-missing" {
+        place: "{namespace}/{name}",
+        problem: "{name} could not start after a stop, because {cause}",
+        remedy: "{remedy}",
     }
     CannotPause { cause: String } = "cannot-pause" {
         place: "HostedCluster {cluster}",
@@ -265,9 +273,7 @@ reasons! {
         problem: "ResourceQuota {quota} allows {hard} for {resource}, and {used} are in use, so \
             stopped pods could not return",
         remedy: "raise the quota",
-        commands: [format!(
-            r#"kubectl -n {namespace} patch resourcequota {quota} -p '{{"spec":{{"hard":{{"{resource}":"{used}"}}}}}}'"#
-        )],
+        commands: [raising(namespace, quota, resource, used)],
     }
     DiskFull { side: Side, member: String, size: u64 } = "disk-full" {
         place: "PersistentVolumeClaim {namespace}/data-{member} on the {side}",

@@ -2,6 +2,8 @@
 
 use hcp_core::jiff::SignedDuration;
 
+use hcp_etcd::internal::references::MissingReference;
+
 use super::placement::Unplaced;
 use super::remedy::RESTART_DNS;
 use super::text::reasons;
@@ -23,6 +25,11 @@ reasons! {
         problem: "once stopped, {name} cannot start on the {side}, because the API server denies its \
             pods: {answer}",
         remedy: "exempt namespace {namespace} from that policy, or repair the webhook",
+    }
+    StartLacksReference { name: String, cause: MissingReference, remedy: &'static str } = "start-lacks-reference" {
+        place: "{namespace}/{name}",
+        problem: "once stopped, {name} cannot start, because {cause}",
+        remedy: "{remedy}",
     }
     TemplateUnproven { name: String } = "template-unproven" {
         place: "Deployment {namespace}/{name}",

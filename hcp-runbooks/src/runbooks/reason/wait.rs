@@ -1,6 +1,6 @@
 //! Everything that a step can wait for. Programs rely on the ids.
 
-use super::placement::{Unplaced, fence};
+use super::placement::{Unplaced, fence, placing};
 use super::remedy::{ANEW, GIVE_UP, RESTART_DNS, Remedy};
 use super::text::reasons;
 use crate::NextAction::{
@@ -126,7 +126,7 @@ reasons! {
         place: "{namespace}/{name}",
         problem: "{name} cannot start, because {cause}",
         remedy: "{remedy}",
-        commands: cause.commands(cluster),
+        commands: placing(cause, cluster),
     }
     MajorityGone { members: String } = "majority-gone" {
         place: "StatefulSet {namespace}/etcd",

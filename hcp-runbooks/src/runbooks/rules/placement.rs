@@ -5,10 +5,12 @@
 
 use std::collections::BTreeSet;
 
+use hcp_etcd::internal::scheduling::{obstacle, obstacle_to_member};
+
 use crate::runbooks::decision::{Decision, Site, if_answered};
 use crate::runbooks::effect::some_of;
 use crate::runbooks::reason::Unplaced;
-use crate::runbooks::view::placement::{CORDON, Demands, ManagementNode, NodeState};
+use crate::runbooks::view::placement::{Demands, ManagementNode, NodeState};
 use crate::runbooks::view::workloads::{ETCD, PodView, Workload};
 
 /// Returns the nodes, or none if they cannot be read. The forecast names that gap.
@@ -46,23 +48,9 @@ fn of_member(site: Site<'_>, etcd: &Workload, member: &str) -> Decision<Option<U
     if nodes.is_empty() {
         return Ok(None);
     }
-    let mut volumes = if_answered(site.member_volumes())?.into_iter().flatten();
-    let volume = volumes.find(|volume| volume.member == member);
-    let affinity = volume.and_then(|volume| volume.affinity.as_ref());
-    let reaching = nodes.iter().filter(|node| node.matches(affinity));
-    let is_dead = |node: &ManagementNode| matches!(node.state, NodeState::Silent | NodeState::Off);
-    if let Some(volume) = volume.filter(|_| reaching.clone().all(is_dead)) {
-        let volume = volume.name.clone();
-        return Ok(Some(Unplaced::VolumeLost { member: member.to_owned(), volume }));
-    }
-    let others = etcd.pods.iter().filter(|pod| pod.name != member);
-    let taken: Vec<_> = others
-        .filter_map(|pod| nodes.iter().find(|node| pod.node.as_ref() == Some(&node.name)))
-        .collect();
-    let own = etcd.pod(member).and_then(|pod| pod.node.as_ref());
-    let is_free =
-        |node: &&ManagementNode| own == Some(&node.name) || etcd.demands.is_apart(node, &taken);
-    Ok(obstacle(&etcd.demands, reaching.filter(is_free)))
+    let volumes = if_answered(site.member_volumes())?.map_or(&[][..], Vec::as_slice);
+    let placed = etcd.pods.iter().filter_map(|pod| Some((pod.name.as_str(), pod.node.as_deref()?)));
+    Ok(obstacle_to_member(member, &etcd.demands, nodes, volumes, &placed.collect::<Vec<_>>()))
 }
 
 /// Returns the reason why not even one pod of a Deployment would get a node.
@@ -81,27 +69,4 @@ pub(crate) fn room_for(demands: &Demands, nodes: &[ManagementNode]) -> usize {
         Some(values.collect::<Option<BTreeSet<_>>>()?.len())
     });
     domains.min().unwrap_or(if fitting.is_empty() { 0 } else { usize::MAX })
-}
-
-/// Returns `None` if one of the nodes takes the pod, or else the obstacle that is easiest to remove.
-fn obstacle<'a>(
-    demands: &Demands,
-    nodes: impl Iterator<Item = &'a ManagementNode>,
-) -> Option<Unplaced> {
-    let mut easiest = Unplaced::NoNode;
-    for candidate in nodes.filter(|node| demands.selects(node)) {
-        let node = candidate.name.clone();
-        let found = if candidate.state == NodeState::Ready {
-            match demands.repelling(candidate)? {
-                taint if taint.key == CORDON => Unplaced::Cordoned { node },
-                taint => Unplaced::Tainted { node, taint: taint.key.clone() },
-            }
-        } else {
-            Unplaced::NotReady { node }
-        };
-        if !matches!(easiest, Unplaced::Cordoned { .. }) {
-            easiest = found;
-        }
-    }
-    Some(easiest)
 }

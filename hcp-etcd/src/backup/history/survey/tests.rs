@@ -69,6 +69,23 @@ proptest! {
     }
 }
 
+#[cfg(feature = "kube")]
+#[test]
+fn the_number_of_keys_does_not_decide_whether_data_are_lost() {
+    let write = |keys: std::ops::Range<u16>| keys.map(|key| (key, Some(false))).collect();
+    let delete = |keys: std::ops::Range<u16>| keys.map(|key| (key, None)).collect();
+    for (keys, later, is_lost) in [
+        (30, vec![write(0..30), delete(0..20)], false),
+        (30, vec![write(0..30), delete(0..28)], true),
+        (30, vec![write(100..130), write(130..160)], true),
+        (3, vec![write(0..3), delete(0..3)], true),
+    ] {
+        let sample = survey(&revisions(&[write(0..keys)]), 0, Vec::new()).sample;
+        let present = survey(&revisions(&later), 0, vec![Reference::of_sample(sample.clone())]);
+        assert_eq!(present.has_lost(&sample), is_lost, "{later:?}");
+    }
+}
+
 #[tokio::test]
 async fn the_frozen_samples_and_marks_keep_their_meaning() {
     let directory = Path::new("tests/data/released/store-branches");

@@ -142,6 +142,14 @@ impl<'a> Review<'a> {
         Ok(())
     }
 
+    /// Returns `true` if a database is proved to have lost the data of the source.
+    #[cfg(feature = "kube")]
+    pub(crate) async fn is_lost_in(&self, database: &Path) -> Result<bool, BackupError> {
+        let sample = self.survey(&self.source.snapshot.path, Vec::new()).await?.sample;
+        let surveyed = self.survey(database, vec![Reference::of_sample(sample.clone())]).await?;
+        Ok(surveyed.has_lost(&sample))
+    }
+
     pub(crate) fn not_compared(&mut self, holder: &str, error: &dyn fmt::Display) {
         self.findings.warnings.push(DataWarning::NotCompared {
             holder: holder.to_owned(),

@@ -1,6 +1,10 @@
 //! Reads the pods of a restore that 0.1.3 has begun.
 
-use super::*;
+use k8s_openapi::api::core::v1::Pod;
+use kube::ResourceExt as _;
+
+use crate::kube::restore::helper::{self, Helper};
+use crate::kube::restore::view::{HOLD, is_held};
 
 #[test]
 fn a_helper_and_a_held_member_are_recognized() {

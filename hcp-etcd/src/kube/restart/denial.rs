@@ -2,17 +2,17 @@
 
 /// A pod that the API server would not create.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Denial {
+pub struct Denial {
     /// The name of the Deployment or the StatefulSet.
-    pub(crate) workload: String,
-    pub(crate) answer: String,
+    pub workload: String,
+    pub answer: String,
     /// `false` if the controller of the workload may get another answer.
-    pub(crate) is_proof: bool,
+    pub is_proof: bool,
 }
 
 /// The identity with which a dry run was sent.
-#[derive(Clone, Copy, PartialEq)]
-pub(crate) enum Asker {
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Asker {
     /// The controller that will create the pod.
     Controller,
     /// The caller. OpenShift's security context constraints change a pod according to its creator.
@@ -32,7 +32,7 @@ const IMPARTIAL: [&str; 7] = [
 
 impl Denial {
     /// Reads an error of the API server. Returns `None` if the error comes after all other admission.
-    pub(crate) fn of(workload: &str, asker: Asker, code: u16, answer: &str) -> Option<Self> {
+    pub fn of(workload: &str, asker: Asker, code: u16, answer: &str) -> Option<Self> {
         let says = |words: &str| answer.contains(words);
         let is_of_webhook = says("admission webhook") || says("failed calling webhook");
         // The old pods still have their names and their share of the quota.
@@ -56,10 +56,19 @@ impl Denial {
 }
 
 /// Returns the words of another program as one line of limited length.
-pub(crate) fn one_line(text: &str) -> String {
+pub fn one_line(text: &str) -> String {
     let line = text.split_whitespace().collect::<Vec<_>>().join(" ");
     let end = if line.chars().nth(800).is_some() { "…" } else { "" };
-    hcp_core::Printable::new(&format!("{line:.800}{end}")).to_string()
+    let mut printable = String::new();
+    for char in line.chars().take(800) {
+        // The two ranges change the direction of writing.
+        if char.is_control() || matches!(char, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}') {
+            printable.extend(char.escape_default());
+        } else {
+            printable.push(char);
+        }
+    }
+    printable + end
 }
 
 #[cfg(test)]

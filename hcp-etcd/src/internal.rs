@@ -1,0 +1,3 @@
+//! Plumbing for the other crates of this workspace. Any release may change these items.
+
+pub use crate::kube::restart::{admission, denial, quantity, quota, references, scheduling};

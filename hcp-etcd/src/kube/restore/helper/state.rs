@@ -1,0 +1,78 @@
+//! [`Helper`]: the state of a helper pod. Pure.
+
+use k8s_openapi::api::core::v1::{ContainerStatus, Pod};
+use kube::ResourceExt as _;
+
+use super::{HELPER, HOLD, IMAGE, RECEIVE, TOOLS};
+use crate::kube::restart::denial::one_line;
+use crate::kube::restore::view::{containers, node_of, problem_of};
+
+#[derive(Debug, PartialEq, Eq)]
+pub(in crate::kube::restore) enum Helper {
+    /// The pod belongs to another restore, or has another purpose.
+    Outdated,
+    Waiting(String),
+    Receiving,
+    /// The pod has the data, or has passed its trial.
+    Ready,
+    Failed(String),
+}
+
+impl Helper {
+    pub(in crate::kube::restore) fn of(pod: &Pod, token: &str) -> Self {
+        let place = node_of(pod).map(|node| format!(" on node {node}")).unwrap_or_default();
+        if pod.metadata.deletion_timestamp.is_some() {
+            return Self::Waiting(format!("is terminating{place}"));
+        } else if pod.annotations().get(HELPER).is_none_or(|own| own != token) {
+            return Self::Outdated;
+        }
+        let status = pod.status.clone().unwrap_or_default();
+        let open = || containers(pod).filter(|container| !has_passed(container));
+        let runs = |name| {
+            open().any(|found| {
+                found.name == name
+                    && found.state.as_ref().is_some_and(|state| state.running.is_some())
+            })
+        };
+        if let Some(problem) = open().find_map(problem_of) {
+            return Self::Failed(problem);
+        } else if containers(pod).any(|container| container.name == TOOLS)
+            && open().next().is_none()
+        {
+            return Self::Ready;
+        } else if matches!(status.phase.as_deref(), Some("Failed" | "Succeeded")) {
+            return Self::Failed(one_line(
+                status.message.as_deref().unwrap_or("the pod has ended"),
+            ));
+        } else if runs(HOLD) {
+            return Self::Ready;
+        } else if runs(RECEIVE) {
+            return Self::Receiving;
+        }
+        let unmet = status
+            .conditions
+            .iter()
+            .flatten()
+            .filter(|condition| condition.status == "False")
+            .find_map(|condition| condition.message.as_deref());
+        Self::Waiting(format!(
+            "is not ready{place}: {}",
+            one_line(unmet.unwrap_or("see its events, and check its node"))
+        ))
+    }
+}
+
+/// The programs in an image of the template are unknown, so such a container only has to get its image.
+fn has_passed(container: &ContainerStatus) -> bool {
+    let state = container.state.clone().unwrap_or_default();
+    if !container.name.starts_with(IMAGE) {
+        return state.terminated.is_some_and(|ended| ended.exit_code == 0);
+    }
+    let reason = state.waiting.and_then(|waiting| waiting.reason);
+    state.running.is_some()
+        || state.terminated.is_some()
+        || matches!(
+            reason.as_deref(),
+            Some("CreateContainerError" | "CreateContainerConfigError" | "RunContainerError")
+        )
+}

@@ -1,0 +1,195 @@
+//! [`StartObstacle`]: a reason why members may not start again, with its remedy.
+
+use std::fmt;
+
+use k8s_openapi::api::apps::v1::StatefulSet;
+use kube::ResourceExt as _;
+use serde::Serialize;
+
+use crate::kube::placement::OUT_OF_SERVICE;
+use crate::kube::restart::denial::Denial;
+use crate::kube::restart::quota::{Overdraft, raising};
+use crate::kube::restart::references::MissingReference;
+use crate::kube::restart::scheduling::Unplaced;
+
+/// A reason why members of a `StatefulSet` may not start after a stop. `Display` ends with the remedy.
+#[non_exhaustive]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct StartObstacle {
+    /// A stable name, such as `node-silent`. The restore of a hosted cluster uses the same names.
+    pub id: &'static str,
+    /// The problem, in words.
+    pub problem: String,
+    /// The way out, in words.
+    pub remedy: &'static str,
+    /// The `kubectl` commands of the remedy, in order.
+    pub commands: Vec<String>,
+}
+
+#[derive(Debug, Clone)]
+pub(super) enum Obstacle {
+    NodeSilent {
+        node: String,
+        pod: String,
+    },
+    Unplaced {
+        member: String,
+        cause: Unplaced,
+        lost_claim: Option<String>,
+    },
+    LeftOut {
+        member: String,
+        cause: Unplaced,
+    },
+    /// With `is_stopped`, the restore lets the claim go.
+    ClaimDeleted {
+        member: String,
+        claim: String,
+        volume: Option<String>,
+        is_stopped: bool,
+    },
+    RollsOut,
+    TemplateUnproven,
+    /// The controller does not replace a pod of an earlier template that has never got ready.
+    OutdatedPod {
+        member: String,
+    },
+    Denied(Denial),
+    Missing(MissingReference),
+    Overdrawn(Overdraft),
+    NotChecked {
+        what: &'static str,
+        cause: String,
+    },
+}
+
+impl Obstacle {
+    pub(super) fn describe(&self, set: &StatefulSet) -> StartObstacle {
+        let (id, problem, remedy) = self.words();
+        StartObstacle { id, problem, remedy, commands: self.commands(set) }
+    }
+
+    fn words(&self) -> (&'static str, String, &'static str) {
+        match self {
+            Self::NodeSilent { node, pod } => (
+                "node-silent",
+                format!("node {node} does not answer, so the pod {pod} cannot be stopped"),
+                "bring the node back; or make sure that the node is switched off, and confirm that it is off",
+            ),
+            Self::Unplaced { member, cause, .. } => (
+                "cannot-start-again",
+                format!("{member} could not start after a stop, because {cause}"),
+                cause.remedy(),
+            ),
+            Self::LeftOut { member, cause } => (
+                "member-left",
+                format!("etcd may have to serve without {member}, because {cause}"),
+                "repair that member after the restore",
+            ),
+            Self::ClaimDeleted { claim, is_stopped: false, .. } => (
+                "claim-deleted",
+                format!("claim {claim} is being deleted, so a stop of etcd would destroy its data"),
+                "take a backup if etcd serves; then keep the old volume, and delete the pod that uses the claim",
+            ),
+            Self::ClaimDeleted { member, claim, .. } => (
+                "claim-deleted",
+                format!(
+                    "claim {claim} is being deleted, so the restore gives {member} a new volume"
+                ),
+                "if you need the old data, keep the old volume first",
+            ),
+            Self::RollsOut => (
+                "workload-rolls-out",
+                "the StatefulSet is being rolled out, and no member with the new template answers"
+                    .to_owned(),
+                "wait until the rollout has finished; if the rollout is stuck, revert the change, with `helm rollback` or with kubectl",
+            ),
+            Self::TemplateUnproven => (
+                "template-unproven",
+                "the template has changed, and no member has run with the new template".to_owned(),
+                "if the new pods do not start, revert the change while the restore waits",
+            ),
+            Self::OutdatedPod { member } => (
+                "workload-rolls-out",
+                format!("the pod {member} has an earlier template, and does not start"),
+                "delete the pod",
+            ),
+            Self::Denied(Denial { answer, is_proof: true, .. }) => (
+                "pods-denied",
+                format!("the API server denies new pods of the members: {answer}"),
+                "exempt the namespace from that policy, or repair the webhook",
+            ),
+            Self::Denied(Denial { answer, .. }) => (
+                "admission-unproven",
+                format!(
+                    "the dry run of a member's pod has failed, but the controller may get another answer: {answer}"
+                ),
+                "check whether this answer applies to controllers",
+            ),
+            Self::Missing(cause) => (
+                "reference-missing",
+                format!("no member could start after a stop, because {cause}"),
+                MissingReference::REMEDY,
+            ),
+            Self::Overdrawn(Overdraft { quota, resource, used, hard, is_scoped }) => (
+                if *is_scoped { "quota-overdrawn" } else { "quota-exceeded" },
+                format!(
+                    "ResourceQuota {quota} allows {hard} for {resource}, and {used} are in use, so stopped pods may not return"
+                ),
+                "raise the quota, with room for one helper pod for each member",
+            ),
+            Self::NotChecked { what, cause } => (
+                "not-checked",
+                format!("not checked: {what}: {cause}"),
+                "make this check yourself, or plan with more permissions",
+            ),
+        }
+    }
+
+    fn commands(&self, set: &StatefulSet) -> Vec<String> {
+        let namespace = set.namespace().unwrap_or_default();
+        let delete = |kind, name| {
+            format!("kubectl -n {namespace} delete {kind} {name} --ignore-not-found --wait=false")
+        };
+        let retain = |volume| {
+            format!(
+                r#"kubectl patch pv {volume} -p '{{"spec":{{"persistentVolumeReclaimPolicy":"Retain"}}}}'"#
+            )
+        };
+        match self {
+            Self::NodeSilent { node, .. } => vec![format!(
+                "kubectl taint node {node} {OUT_OF_SERVICE}=nodeshutdown:NoExecute --overwrite"
+            )],
+            Self::Unplaced { cause: Unplaced::Cordoned { node }, .. } => {
+                vec![format!("kubectl uncordon {node}")]
+            }
+            Self::Unplaced {
+                member,
+                cause: Unplaced::VolumeLost { volume, .. },
+                lost_claim: Some(claim),
+            } => {
+                vec![retain(volume), delete("pvc", claim), delete("pod", member)]
+            }
+            Self::ClaimDeleted { member, volume, is_stopped, .. } => volume
+                .iter()
+                .map(retain)
+                .chain((!is_stopped).then(|| delete("pod", member)))
+                .collect(),
+            Self::RollsOut => {
+                vec![format!("kubectl -n {namespace} rollout undo statefulset/{}", set.name_any())]
+            }
+            Self::OutdatedPod { member } => vec![delete("pod", member)],
+            Self::Overdrawn(Overdraft { quota, resource, used, .. }) => {
+                vec![raising(&namespace, quota, resource, used)]
+            }
+            _ => Vec::new(),
+        }
+    }
+}
+
+impl fmt::Display for StartObstacle {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}; {}", self.problem, self.remedy)?;
+        self.commands.iter().try_for_each(|command| write!(f, "\n    {command}"))
+    }
+}
