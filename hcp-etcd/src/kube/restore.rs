@@ -53,7 +53,7 @@ use crate::topology::MemberName;
 
 /// The plan for a `StatefulSet` like those of Kamaji and vcluster. `Display` shows it.
 ///
-/// The image of etcd must have `etcdutl`. The old data stay on each volume. After a kill, plan and
+/// The old data stay on each volume. After a kill, plan and
 /// run again: the ConfigMap `hcp-restore-NAME` has the journal.
 ///
 /// ```no_run
@@ -75,6 +75,8 @@ pub struct SetRestore {
     set: StatefulSet,
     #[serde(skip)]
     source: Source,
+    #[serde(skip)]
+    database: Option<transfer::Database>,
     #[serde(skip)]
     helper_image: String,
     #[serde(flatten)]
@@ -250,6 +252,7 @@ impl SetRestore {
             etcd,
             set,
             source,
+            database: None,
             helper_image,
             journal,
             store: store.clone(),
@@ -263,6 +266,9 @@ impl SetRestore {
         };
         plan.stops_first = plan.has_exclusive_volumes()?;
         Box::pin(plan.try_helper(&view)).await?;
+        if !only_starts {
+            plan.database = Box::pin(plan.write_database()).await?;
+        }
         Ok(plan)
     }
 

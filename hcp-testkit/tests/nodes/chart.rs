@@ -31,12 +31,11 @@ pub(crate) struct Chart {
 impl Chart {
     pub(crate) async fn install(manifest: &str, has_users: bool) -> Option<Self> {
         let nodes = RealNodes::builder().workers(3).enter().await.unwrap()?;
-        let image = nodes
-            .add_image(
-                "localhost/etcd:3.6",
-                &[(ETCD_3_6, "/bin/etcd"), (&format!("{ETCD_3_6}utl"), "/bin/etcdutl")],
-            )
-            .await;
+        let etcdutl = format!("{ETCD_3_6}utl");
+        let mut programs = vec![(ETCD_3_6, "/bin/etcd")];
+        // Only released programs need it.
+        programs.extend(std::env::var_os("HCPCTL_RELEASED").map(|_| (&*etcdutl, "/bin/etcdutl")));
+        let image = nodes.add_image("localhost/etcd:3.6", &programs).await;
         image.expect("`cargo xtask test --only nodes` builds etcd 3.6");
         let mut volumes = Vec::new();
         for node in nodes.nodes() {

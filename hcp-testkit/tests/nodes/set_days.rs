@@ -121,6 +121,10 @@ impl Trouble {
 /// Takes a backup that has the key `before`, but not `after`. Returns the command of its restore.
 pub(crate) async fn back_up(chart: &Chart, user: &User) -> String {
     let mut etcd = chart.client("kv-0").await;
+    // A small backup fits into the buffers of `pods/exec`, which hides faults of the transfer.
+    for key in ["a", "b", "c"] {
+        etcd.put(key, shell("head -c 750000 /dev/urandom | base64"), None).await.unwrap();
+    }
     etcd.put("before", "", None).await.unwrap();
     let protect = user.start(&format!("etcd protect main {SET} --no-drills"));
     user.sees_in_the_store("recorded from").await;

@@ -91,11 +91,8 @@ impl Helpers {
         } else if receivers.is_empty() {
             return Ok(Ok(filled));
         }
-        let sent = Box::pin(plan.send(&receivers, reporter)).await;
-        for (pod, result) in receivers.into_iter().zip(sent) {
-            if let Err(error) = result {
-                return script_failure(plan, pod, error);
-            }
+        if let Err((pod, error)) = Box::pin(plan.send(&receivers, reporter)).await {
+            return script_failure(plan, pod, error);
         }
         Ok(Err("the helpers have not unpacked the data".to_owned()))
     }
@@ -161,6 +158,7 @@ impl Helpers {
                 )));
             }
             Helper::Outdated | Helper::Failed(_) => {}
+            Helper::Receiving if helper::runs_etcdutl(pod) != plan.database.is_none() => {}
             _ if lacks_claim || helper::is_misplaced(pod, view.mounting_node(member)) => {}
             Helper::Waiting(why) => return waiting(&why),
             state => return Ok(state),

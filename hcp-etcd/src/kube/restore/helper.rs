@@ -1,7 +1,7 @@
 //! The helper pod of a member: its manifest and its scripts. Pure.
 //!
-//! The image of etcd has no shell. So one container receives the snapshot, the next runs `etcdutl`
-//! in the image of etcd, and the last one waits for the swap.
+//! One container receives the data, and the last one waits for the swap. For an etcd that is newer
+//! than our writer, a container between them runs `etcdutl` in the image of etcd.
 
 mod state;
 
@@ -28,19 +28,17 @@ pub(super) const RECEIVE: &str = "receive";
 pub(super) const HOLD: &str = "hold";
 /// The label of a helper pod, whose value is the name of the `StatefulSet`, and its annotation with the token of the restore.
 const HELPER: &str = "etcd.hcp/restore-v1";
-/// The room for the write-ahead logs of the new and of the running member, in bytes.
-const LOGS: u64 = 256_000_000;
 
-const FIND_TOOLS: &str = r#"for tool in cat df head mkdir mv rm sleep sync tail wc; do
+const FIND_TOOLS: &str = r#"for tool in cat dd df ls mkdir mv rm sleep sync tail; do
     command -v $tool >/dev/null || { echo "the helper image lacks $tool"; exit 1; }
 done"#;
 
-const AWAIT_SNAPSHOT: &str = r#"trap 'rm -rf "$WORK"; exit 143' TERM
+const AWAIT_DATA: &str = r#"trap 'rm -rf "$WORK"; exit 143' TERM
 umask 077
 rm -rf "$WORK"
 mkdir -p "$WORK"
 : >/dev/shm/ready
-until [ -e "$WORK/snapshot.db" ]; do sleep 1 & wait; done"#;
+until [ -e "$WORK/data" ] || [ -e "$WORK/snapshot.db" ]; do sleep 1 & wait; done"#;
 
 const AWAIT_SWAP: &str = r#"trap 'rm -rf "$WORK"; exit 0' TERM
 rm -f "$WORK/snapshot.db"
@@ -92,18 +90,13 @@ pub(super) fn name_of(member: &str) -> String {
     format!("hcp-restore-{member}")
 }
 
-/// Returns the script that stores a snapshot of this size. It must not fill the volume of a member that serves.
-pub(super) fn receive(size: u64) -> String {
-    let needed = (2 * size + LOGS) >> 10;
-    format!(
-        r#"until [ -e /dev/shm/ready ]; do sleep 1; done
-rm -f "$WORK"/part.*
-set -- $(df -Pk "$WORK" | tail -n 1)
-[ "$4" -ge {needed} ] || {{ echo "the volume has $4 KiB free, and needs {needed}; expand it, or delete old data" >&2; exit 1; }}
-head -c {size} >"$WORK/part.$$"
-[ "$(wc -c <"$WORK/part.$$")" -eq {size} ]
-mv "$WORK/part.$$" "$WORK/snapshot.db""#
-    )
+/// Returns `true` if the helper expects a snapshot instead of a directory, as those of 0.1.3 do.
+pub(super) fn runs_etcdutl(pod: &Pod) -> bool {
+    pod.spec
+        .iter()
+        .flat_map(|spec| &spec.init_containers)
+        .flatten()
+        .any(|found| found.name == UNPACK)
 }
 
 impl SetRestore {
@@ -161,7 +154,9 @@ impl SetRestore {
         let images: BTreeMap<_, _> =
             of_template.map(|found| (&found.image, &found.image_pull_policy)).collect();
         let mut containers = vec![self.shell(TOOLS, FIND_TOOLS)];
-        containers.push(json!({ "name": UNPACK, "image": layout.container.image, "command": ["etcdutl", "version"] }));
+        if self.database.is_none() {
+            containers.push(json!({ "name": UNPACK, "image": layout.container.image, "command": ["etcdutl", "version"] }));
+        }
         containers.extend(images.into_iter().enumerate().map(|(index, (image, policy))| {
             json!({ "name": format!("{IMAGE}{index}"), "image": image, "imagePullPolicy": policy, "command": ["etcd", "--version"] })
         }));
@@ -204,8 +199,10 @@ impl SetRestore {
             "--mark-compacted",
         ]);
         let unpack = json!({ "name": UNPACK, "image": layout.container.image, "command": unpack });
+        let mut steps = vec![mounting(self.shell(RECEIVE, AWAIT_DATA))];
+        steps.extend(self.database.is_none().then(|| mounting(unpack)));
         Some(json!({
-            "initContainers": [mounting(self.shell(RECEIVE, AWAIT_SNAPSHOT)), mounting(unpack)],
+            "initContainers": steps,
             "containers": [mounting(self.shell(HOLD, AWAIT_SWAP))],
             "volumes": [{ "name": mount.name, "persistentVolumeClaim": { "claimName": format!("{}-{member}", mount.name) } }],
         }))

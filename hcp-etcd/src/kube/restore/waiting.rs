@@ -142,7 +142,7 @@ mod tests {
         let start = Instant::now();
         let mut heard = Vec::new();
         let mut listener = |progress: RestoreProgress<'_>| {
-            heard.push(format!("{}{progress}", start.elapsed().as_secs()))
+            heard.push(format!("{}{progress}", start.elapsed().as_secs()));
         };
         let reporter = Reporter::new(&mut listener);
         reporter.set("a node\nremedy");
