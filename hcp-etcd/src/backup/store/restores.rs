@@ -160,15 +160,20 @@ fn mark_path(cluster: &str, number: u32, member: &MemberName) -> Path {
     directory(cluster).join(format!("{number:06}.{member}.restored"))
 }
 
-#[cfg(all(test, feature = "kube"))]
+#[cfg(test)]
+#[cfg(feature = "kube")]
 mod tests {
     use super::*;
+
+    fn lines_of(file: &str) -> Vec<serde_json::Value> {
+        file.lines().map(|line| line.parse().unwrap()).collect()
+    }
 
     #[tokio::test]
     async fn the_frozen_record_of_a_set_has_the_time_of_the_stop() {
         let frozen = include_str!("../../../tests/data/released/stopped.restore");
-        let frozen: serde_json::Value = frozen.parse().unwrap();
-        let run: Run = serde_json::from_value(frozen["record"].clone()).unwrap();
+        let frozen = lines_of(frozen);
+        let run: Run = serde_json::from_value(frozen[0]["record"].clone()).unwrap();
         let stopped = "2027-01-01T08:05:00Z".parse().unwrap();
         assert_eq!(run.time(), stopped);
 
@@ -177,7 +182,7 @@ mod tests {
         store.record_restore("main", &Run { stopped: None, ..run.clone() }, stopped).await.unwrap();
         let written =
             std::fs::read_to_string(directory.path().join("main/000001.restore")).unwrap();
-        assert_eq!(written.parse::<serde_json::Value>().unwrap(), frozen);
+        assert_eq!(lines_of(&written), frozen);
         assert_eq!(store.last_restore("main").await.unwrap().1.unwrap().run, run);
     }
 }
