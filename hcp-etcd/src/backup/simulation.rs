@@ -23,7 +23,7 @@ const SHOWN: usize = 6;
 /// Seeds beyond the default range that have found a fault.
 const PAST_FAILURES: &[u64] = &[
     310, 345, 449, 516, 776, 1033, 1305, 1503, 1561, 2059, 2362, 2580, 2697, 2976, 4833, 5558,
-    7045, 11151, 11522, 20670, 100_155, 303_927, 403_525,
+    7045, 11151, 11522, 20670, 100_155, 303_927, 403_525, 623_884,
 ];
 
 fn play(day: &Day) -> Report {

@@ -103,3 +103,12 @@ pub(in crate::backup) fn standing_of_older(database: &Surveyed, chosen: &Surveye
         Standing::OtherBranch
     }
 }
+
+/// Returns the reference for [`standing_of_older`] if a database only seems to be behind: a restore has
+/// raised its revision, and its keys are not the chosen keys. Its writes may be of another branch.
+pub(in crate::backup) fn before_raise(database: &Surveyed, chosen: &Sample) -> Option<Reference> {
+    let Surveyed { sample, last_write, .. } = database;
+    let has_other_keys = sample.keys != chosen.keys || sample.digest != chosen.digest;
+    (has_other_keys && (EMPTY + 1..=chosen.revision).contains(last_write))
+        .then(|| Reference::of_sample(Sample { revision: *last_write, ..sample.clone() }))
+}

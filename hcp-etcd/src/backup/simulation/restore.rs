@@ -9,7 +9,7 @@ use crate::backup::formats::run::{Run, SharedRun};
 use crate::backup::history::coverage::Coverage;
 use crate::backup::history::head::Aim;
 use crate::backup::history::survey::Reference;
-use crate::backup::history::survivor::{Standing, standing_of_older};
+use crate::backup::history::survivor::{Standing, before_raise, standing_of_older};
 use crate::backup::tasks::restore::joining::{Facts, RestoredData};
 use crate::backup::{BackupError, DataChoice, DataWarning, Moment, RestoreRequest};
 use crate::topology::{EtcdUrl, MemberName};
@@ -155,7 +155,13 @@ impl SimulatedWorld {
         aim.revokes |= request.anew;
         let standing = |database: &Database| {
             let sample = source.database.survey(Vec::new()).sample;
-            coverage.standing(&sample, aim, &database.survey(coverage.survivor_references(&sample)))
+            let surveyed = database.survey(coverage.survivor_references(&sample));
+            match before_raise(&surveyed, &sample) {
+                Some(reference) => {
+                    standing_of_older(&surveyed, &source.database.survey(vec![reference]))
+                }
+                None => coverage.standing(&sample, aim, &surveyed),
+            }
         };
         let mut warnings = coverage.warnings(&source.backup, asked);
         for import in coverage.later_imports(&source.backup) {

@@ -12,7 +12,7 @@ use crate::backup::formats::sample::Sample;
 use crate::backup::history::coverage::Coverage;
 use crate::backup::history::head::Aim;
 use crate::backup::history::survey::{Reference, Surveyed};
-use crate::backup::history::survivor::{Standing, standing_of_older};
+use crate::backup::history::survivor::{Standing, before_raise, standing_of_older};
 use crate::backup::{Backup, BackupError, BackupStore, DataWarning, RestoreRefusal, Survivor};
 use crate::snapshot::{RestoreError, alarms};
 
@@ -169,6 +169,10 @@ impl<'a> Review<'a> {
             None => self.survey(&self.source.snapshot.path, Vec::new()).await?.sample,
         };
         let surveyed = self.survey(database, self.coverage.survivor_references(&sample)).await?;
+        if let Some(reference) = before_raise(&surveyed, &sample) {
+            let chosen = self.survey(&self.source.snapshot.path, vec![reference]).await?;
+            return Ok(standing_of_older(&surveyed, &chosen));
+        }
         Ok(self.coverage.standing(self.sample.insert(sample), self.aim, &surveyed))
     }
 
