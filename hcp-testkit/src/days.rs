@@ -19,6 +19,7 @@ mod holdings;
 mod judge;
 mod ledger;
 mod play;
+#[cfg(feature = "s3")]
 mod real;
 mod report;
 mod routine;
@@ -28,6 +29,7 @@ mod world;
 
 pub use answer::Answer;
 pub use events::{Day, Event, Settings, Step};
+#[cfg(feature = "s3")]
 pub use real::RealWorld;
 pub use report::{Fault, FaultKind, Report};
 pub use runner::{in_parallel, shrink};

@@ -56,7 +56,7 @@ mod changes;
 mod client;
 mod cluster;
 mod damage;
-#[cfg(feature = "s3")]
+#[cfg(feature = "days")]
 pub mod days;
 mod error;
 mod eventually;

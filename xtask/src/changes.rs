@@ -110,10 +110,9 @@ mod tests {
             ("hcpctl/src/main.rs", "jt"),
             ("hcp/src/lib.rs", "hjt"),
             ("hcp/tests/frozen/mod.rs", "mhjt"),
-            ("hcp-metrics/src/lib.rs", "mhjt"),
+            ("hcp-metrics/src/lib.rs", "fmhjt"),
             ("hcp-core/src/lib.rs", "cfmhjt"),
-            // The servers of all tests depend on it.
-            ("hcp-etcd/src/lib.rs", "cfmhjt"),
+            ("hcp-etcd/src/lib.rs", "fhjt"),
             ("docs/MOVE.md", "jt"),
             ("docs/RUNTIME.md", "hjt"),
             ("docs/FAULT-MATRIX.md", "fjt"),

@@ -8,41 +8,35 @@ use cargo_metadata::diagnostic::DiagnosticLevel;
 
 use crate::error::{Error, Result};
 use crate::extent::Extent;
+use crate::part::Part;
 use crate::run::{Run, root};
-use crate::{examples, short_run};
 
 /// The variable with a shell pattern for the names of programs that are linted, but not built.
 pub(crate) const LINT_ONLY: &str = "LINT_ONLY";
 
 /// Prepares a command of cargo for all packages and features. All such commands share the compiled crates.
 pub(crate) fn cargo(command: &str) -> Run {
+    cargo_for(["--workspace".to_owned()], command)
+}
+
+/// Like [`cargo`], but for the packages that these arguments select.
+pub(crate) fn cargo_for(packages: impl IntoIterator<Item = String>, command: &str) -> Run {
     Run::cargo([command, "--all-features"])
+        .args(packages)
         .env("RUSTC_WORKSPACE_WRAPPER", root().join("xtask/rustc-clippy"))
         .env(LINT_ONLY, "")
 }
 
 /// Fails if any target of this extent has a warning. For targets that are built already, cargo repeats the warnings that it has stored.
 pub(crate) fn lint(extent: Extent) -> Result<()> {
-    if extent == Extent::Short {
-        return short_builds().into_iter().try_for_each(deny_warnings);
-    }
-    deny_warnings(cargo("build").args(["--all-targets", "--keep-going"]).env(LINT_ONLY, "*"))
-}
-
-/// Returns the commands that build the test programs of the short run, and its example.
-pub(crate) fn short_builds() -> [Run; 2] {
-    // Without the test programs, cargo would give the dependencies of macros another profile, and
-    // compile nearly everything again.
-    let tests = short_run::TARGETS.into_iter().filter(|target| target.starts_with("--test="));
-    [
-        cargo("test").args(["--no-run"]).args(short_run::TARGETS),
-        cargo("build").args(tests).args(examples::targets(Extent::Short)),
-    ]
+    Part::of(extent).iter().try_for_each(|part| {
+        let build = cargo_for(part.packages(), "build").env(LINT_ONLY, "*");
+        deny_warnings(build.args(["--all-targets", "--keep-going"]))
+    })
 }
 
 fn deny_warnings(cargo: Run) -> Result<()> {
     let line = cargo.line();
-    println!("$ {line}");
     let ended = cargo.args(["--quiet", "--message-format=json"]).showing_errors().capture();
     let (Ok(messages) | Err(messages)) = &ended;
     let found = complaints(messages);

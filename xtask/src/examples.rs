@@ -2,6 +2,7 @@
 
 use crate::error::{Error, Result};
 use crate::extent::Extent;
+use crate::part::Part;
 use crate::run::{Run, root};
 use crate::setup::Folders;
 use crate::summary::Notes;
@@ -59,19 +60,23 @@ const LONG: &[Example] = &[
 /// The examples that need a server or a program of the reader. Clippy checks them, and tests make their calls.
 const WITHOUT_SAMPLE: &[&str] = &["any_etcd", "days", "discover", "protect", "roll"];
 
-/// Returns the examples of a run.
-fn of(extent: Extent) -> Vec<Example> {
-    match extent {
-        Extent::Short => DEMO.to_vec(),
-        Extent::Rest => SHORT.to_vec(),
-        Extent::Ci => [DEMO, SHORT].concat(),
-        Extent::All => [LONG, DEMO, SHORT].concat(),
+/// Returns the examples of a run that belong to the packages of `part`.
+fn of_part(part: Part, extent: Extent) -> Vec<Example> {
+    match part {
+        Part::Primitives => DEMO.to_vec(),
+        Part::Others if extent == Extent::All => [LONG, SHORT].concat(),
+        Part::Others => SHORT.to_vec(),
     }
 }
 
-/// Returns the arguments with which cargo builds the examples of a run.
-pub(crate) fn targets(extent: Extent) -> impl Iterator<Item = String> {
-    of(extent).into_iter().map(|(name, _)| format!("--example={name}"))
+/// Returns the examples of a run.
+fn of(extent: Extent) -> Vec<Example> {
+    Part::of(extent).iter().flat_map(|part| of_part(*part, extent)).collect()
+}
+
+/// Returns the arguments with which cargo builds the examples of a run in `part`.
+pub(crate) fn targets(part: Part, extent: Extent) -> impl Iterator<Item = String> {
+    of_part(part, extent).into_iter().map(|(name, _)| format!("--example={name}"))
 }
 
 /// Runs the examples, which must be built. Fails if the tables lack one.
@@ -86,7 +91,7 @@ pub(crate) fn run(extent: Extent, assets: &Folders, notes: &Notes) -> Result<()>
         "examples that need your server or program: {}",
         WITHOUT_SAMPLE.join(", ")
     ));
-    if extent < Extent::All {
+    if matches!(extent, Extent::Rest | Extent::Ci) {
         let names: Vec<_> = LONG.iter().map(|(name, _)| *name).collect();
         notes.leave_out(format!("examples (--all): {}", names.join(", ")));
     }

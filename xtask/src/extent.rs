@@ -3,7 +3,7 @@
 /// The size of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Extent {
-    /// The tests without Kubernetes, for each edit.
+    /// The four primitives.
     Short,
     /// The tests of CI that [`Self::Short`] lacks.
     Rest,
@@ -13,13 +13,5 @@ pub(crate) enum Extent {
     All,
 }
 
-impl Extent {
-    /// The variable that tells the tests about this extent.
-    pub(crate) const fn variable(self) -> Option<&'static str> {
-        match self {
-            Self::Short => Some("HCP_TEST_SHORT"),
-            Self::Rest | Self::Ci => None,
-            Self::All => Some("HCP_TEST_ALL"),
-        }
-    }
-}
+/// The variable that asks xtask and the tests for [`Extent::All`].
+pub(crate) const ALL_VARIABLE: &str = "HCP_TEST_ALL";

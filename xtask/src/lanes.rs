@@ -2,20 +2,23 @@
 
 use std::collections::VecDeque;
 use std::sync::Mutex;
-use std::thread;
+use std::{fs, thread};
 
 use crate::error::{Error, Result};
 use crate::results::Results;
-use crate::run::Run;
+use crate::run::{Run, root};
 use crate::summary::{Notes, Verdict};
 
 /// The number of programs that run at the same time.
 const LANES: usize = 3;
 
+/// The folder with the last output of each program.
+const LOGS: &str = "target/test-logs";
+
 /// The results in which each program is recorded, and the name of its stage there.
 pub(crate) type Record<'a> = (&'a Results, &'a str);
 
-/// Runs programs, each with a name. Prints the output of each program when it ends, and returns the failures.
+/// Runs programs, each with a name. Saves the output of each program in [`LOGS`], and returns the failures.
 ///
 /// With a `record`, a resumed run skips the programs that have passed.
 pub(crate) fn run(
@@ -46,7 +49,15 @@ pub(crate) fn run(
 
 fn run_one(name: &str, program: Run, notes: &Notes) -> Result<Verdict> {
     let ended = program.listen();
-    println!("\n     Ran {name} in {:.1} s\n{}", ended.took.wall.as_secs_f64(), ended.output);
+    let seconds = ended.took.wall.as_secs_f64();
+    let folder = root().join(LOGS);
+    let log = folder.join(name.replace(['/', ' '], "-") + ".log");
+    let saved = fs::create_dir_all(&folder).and_then(|()| fs::write(log, &ended.output));
+    if ended.failure.is_none() && saved.is_ok() {
+        println!("{name} passed in {seconds:.1} s");
+    } else {
+        println!("\n     Ran {name} in {seconds:.1} s\n{}", ended.output);
+    }
     notes.ran(name, &ended);
     ended.failure.map_or(Ok(Verdict::Passed), |why| Err(Error::new(name, why, "see its output")))
 }

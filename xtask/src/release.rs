@@ -27,7 +27,7 @@ struct Writer {
 #[rustfmt::skip]
 const WRITERS: [Writer; 3] = [
     Writer { package: "hcpctl", program: "files", filter: "released::", lists: &["command-line.txt", "ids.txt"] },
-    Writer { package: "hcp-metrics", program: "metrics_servers", filter: "proxy::released::", lists: &["metrics.txt"] },
+    Writer { package: "hcp-metrics", program: "loopback", filter: "proxy::released::", lists: &["metrics.txt"] },
     Writer { package: "hcp", program: "hosted_clusters", filter: "clusters_come_and_go", lists: &["metrics.txt", "routes.txt"] },
 ];
 

@@ -45,7 +45,7 @@ impl Tools {
         Ok(Folders { kubernetes, ..folders })
     }
 
-    /// Returns the missing programs whose tests are skipped. In CI (`CI` is set), a missing program is an error.
+    /// Returns the missing programs, whose tests will fail. In CI (`CI` is set), a missing program is an error at once.
     pub(crate) fn missing(&self) -> Result<&[&'static str]> {
         let look = || {
             let found = [

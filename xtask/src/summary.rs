@@ -101,7 +101,8 @@ pub(crate) fn print_short(outcomes: &[Outcome], notes: Notes, wall: Duration) {
             stages.collect::<Vec<_>>().join(", "),
             format!("tests: {passed} passed, {failed} failed, {ignored} skipped"),
             format!("time: {} s{}", wall.as_secs(), processor.unwrap_or_default()),
-            "for the tests with Kubernetes, and the rest of CI: cargo xtask test --rest".to_owned(),
+            "tested: hcp-core, hcp-etcd, hcp-metrics and hcp-nodepool, with a repair, a backup and a restore on real etcd".to_owned(),
+            "for hcpctl, the runbooks and the tests with Kubernetes: cargo xtask test --rest".to_owned(),
         ],
     );
 }

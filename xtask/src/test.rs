@@ -6,7 +6,7 @@ use std::thread::{self, ScopedJoinHandle};
 
 use crate::changes::Changes;
 use crate::error::{Error, Result};
-use crate::extent::Extent;
+use crate::extent::{ALL_VARIABLE, Extent};
 use crate::results::Results;
 use crate::rotation::{SHARES, Share};
 use crate::run::{Ended, Run, Took, root, stopwatch, variable};
@@ -23,7 +23,7 @@ pub(crate) struct Selection {
     /// Select the short run, which is the default.
     #[arg(long, exclusive = true, hide = true)]
     pub(crate) quick: bool,
-    /// Run the rest of CI: Kubernetes, the fault matrix, real nodes, and the other checks.
+    /// Run the rest of CI: `hcpctl`, the runbooks, Kubernetes, the fault matrix, real nodes, and the other checks.
     #[arg(long, conflicts_with_all = ["all", "changed"])]
     pub(crate) rest: bool,
     /// Run all of CI, and the long repeats: more seeds, other versions of etcd and Prometheus, features, packages.
@@ -58,7 +58,7 @@ impl Selection {
     fn extent(&self) -> Extent {
         if self.rest {
             Extent::Rest
-        } else if self.all || Extent::All.variable().and_then(variable).is_some() {
+        } else if self.all || variable(ALL_VARIABLE).is_some() {
             Extent::All
         } else if self.only.is_empty() && self.changed.is_none() && self.share.is_none() {
             Extent::Short
@@ -99,6 +99,9 @@ pub(crate) fn run(selection: &Selection) -> Result<()> {
             let names: Vec<_> = others.iter().map(|stage| stage.name).collect();
             context.notes.leave_out(format!("stages (see --list): {}", names.join(", ")));
         }
+        if extent == Extent::Short {
+            println!("testing the four primitives; the first build takes several minutes");
+        }
         download_crates();
         run_tracks(&stages, extent, &context)
     } else {
@@ -123,7 +126,6 @@ fn is_part_of(stage: &Stage, extent: Extent) -> bool {
 
 /// Downloads the dependencies before the build, which would print a line for each crate.
 fn download_crates() {
-    println!("downloading the missing crates");
     if let Err(why) = Run::cargo(["fetch", "--quiet"]).capture() {
         // The crates for this platform may be there, so the build decides.
         eprintln!("warning: `cargo fetch`: {why}");
@@ -181,7 +183,7 @@ fn join<T>(thread: ScopedJoinHandle<'_, T>) -> T {
 fn run_here(stage: &Stage, context: &Context) -> Outcome {
     let start = stopwatch();
     let result = context.recorded(stage, || {
-        println!("\n=== {}: {}", stage.name, stage.what);
+        println!("=== {}: {}", stage.name, stage.what);
         (stage.run)(context)
     });
     match &result {

@@ -6,27 +6,31 @@ use cargo_metadata::Message;
 
 use crate::changes::Changes;
 use crate::error::{Error, Result};
-use crate::extent::Extent;
+use crate::extent::{ALL_VARIABLE, Extent};
 use crate::lanes::Record;
+use crate::part::Part;
 use crate::program_names::{ETCD_SERVERS, FAULTS, HOSTED_CLUSTERS, HYPERSHIFT, NODES};
 use crate::rotation::{ROTATIONS, Share};
 use crate::run::{Run, shown};
 use crate::setup::Folders;
 use crate::summary::Notes;
-use crate::{compile, examples, lanes, short_run};
+use crate::{compile, examples, lanes};
 
+const NODEPOOL_SERVERS: &str = "hcp-server-tests/tests/nodepool_servers";
+/// The program whose tests with etcd are ignored, so that `cargo test` passes without etcd.
+const ETCD_UNITS: &str = "hcp-etcd/src";
 /// The programs whose ignored tests are long, and belong to `--all`.
 const WITH_LONG_TESTS: [&str; 5] = [
     HOSTED_CLUSTERS,
     "hcp/tests/dump",
-    "hcp-metrics/tests/servers",
-    "hcp-nodepool/tests/servers",
+    "hcp-server-tests/tests/metrics_servers",
+    NODEPOOL_SERVERS,
     "hcpctl/tests/files.rs",
 ];
 /// The programs that take minutes. They start first, and the other programs with servers last.
-const LONG: [&str; 3] = [HOSTED_CLUSTERS, "hcp-runbooks/src", "hcp-nodepool/tests/servers"];
+const LONG: [&str; 3] = [HOSTED_CLUSTERS, "hcp-runbooks/src", NODEPOOL_SERVERS];
 /// The ends of the names of programs in which all tests need servers.
-const WITH_SERVERS: [&str; 5] = ["/servers", "/hosted_clusters", NODES, FAULTS, HYPERSHIFT];
+const WITH_SERVERS: [&str; 5] = ["servers", "/hosted_clusters", NODES, FAULTS, HYPERSHIFT];
 
 /// A test program, as cargo built it.
 #[derive(Debug, PartialEq)]
@@ -65,33 +69,23 @@ impl Program {
         Ok((list("--include-ignored")?, list("--ignored")?))
     }
 
-    /// Returns the arguments that select the tests of this extent and share, and notes the tests of
-    /// other shares. Returns `None` if the short run has had all tests.
-    fn select(
-        &self,
-        extent: Extent,
-        share: Option<Share>,
-        notes: &Notes,
-    ) -> Result<Option<Vec<String>>> {
-        let (tests, ignored) = self.tests()?;
-        let (short, rest) = short_run::split(&self.name, &tests)?;
-        let skipped = match extent {
-            Extent::Short => rest,
-            Extent::Rest if rest.is_empty() => return Ok(None),
-            Extent::Rest => short,
-            Extent::Ci | Extent::All => Vec::new(),
-        };
+    /// Returns the arguments that select the tests of this share, and notes the tests of other shares.
+    fn select(&self, share: Option<Share>, notes: &Notes) -> Result<Vec<String>> {
+        if self.name == ETCD_UNITS {
+            // Another test starts `restoring_process` as its child.
+            return Ok(["--include-ignored", "--skip=::restoring_process"].map(Into::into).into());
+        }
         let mut arguments = vec!["--exact".to_owned()];
-        arguments.extend(skipped.iter().map(|test| format!("--skip={test}")));
         let rotation = ROTATIONS.iter().find(|rotation| rotation.program == self.name);
         if let (Some(rotation), Some(share)) = (rotation, share) {
+            let (tests, ignored) = self.tests()?;
             arguments.push("--include-ignored".to_owned());
             for (test, option) in rotation.left_out(share, &tests, &ignored)? {
                 notes.leave_out(format!("{}: {test} ({option})", self.name));
                 arguments.push(format!("--skip={test}"));
             }
         }
-        Ok(Some(arguments))
+        Ok(arguments)
     }
 
     fn command(&self, extent: Extent) -> Run {
@@ -111,55 +105,40 @@ impl Program {
         } else {
             run
         };
-        match extent.variable() {
-            Some(name) => run.env(name, "1"),
-            None => run,
-        }
+        if extent == Extent::All { run.env(ALL_VARIABLE, "1") } else { run }
     }
 }
 
 impl Programs {
-    /// Builds the test programs and the examples of this extent, in one pass. [`HYPERSHIFT`] is only linted.
+    /// Builds the test programs and the examples of this extent. [`HYPERSHIFT`] is only linted.
     pub(crate) fn build(extent: Extent) -> Result<Self> {
-        if extent == Extent::Short {
-            let [tests, example] = compile::short_builds();
-            let programs = Self::built_by(tests, extent)?;
-            let names: Vec<_> =
-                programs.built.iter().map(|program| program.name.as_str()).collect();
-            short_run::check_built(&names)?;
-            example.show("fix what the compiler names above")?;
-            return Ok(programs);
-        }
-        let cargo = compile::cargo("build")
-            .env(compile::LINT_ONLY, "hypershift")
-            .args(["--tests"])
-            .args(examples::targets(extent));
-        let mut programs = Self::built_by(cargo, extent)?;
+        let builds = Part::of(extent).iter().map(|part| {
+            compile::cargo_for(part.packages(), "build")
+                .env(compile::LINT_ONLY, "hypershift")
+                .args(["--tests"])
+                .args(examples::targets(*part, extent))
+        });
+        let mut programs = Self::built_by(builds, extent)?;
         programs.built.retain(|program| program.name != HYPERSHIFT);
         Ok(programs)
     }
 
     /// Builds [`HYPERSHIFT`], and `hcpctl` for the journeys that call it.
     pub(crate) fn build_hypershift(extent: Extent) -> Result<Self> {
-        Self::built_by(compile::cargo("build").args(["--test=hypershift", "--bin=hcpctl"]), extent)
+        Self::built_by(
+            [compile::cargo("build").args(["--test=hypershift", "--bin=hcpctl"])],
+            extent,
+        )
     }
 
-    fn built_by(cargo: Run, extent: Extent) -> Result<Self> {
-        let line = cargo.line();
-        println!("$ {line}");
-        let failed =
-            |why: &str| Error::new(format!("`{line}`"), why, "fix what the compiler names above");
-        let messages =
-            cargo.args(["--message-format=json-render-diagnostics"]).showing_errors().capture();
-        // Only JSON follows the exit status.
-        let messages = messages.map_err(|why| failed(why.lines().next().unwrap_or_default()))?;
-        let mut built = programs(&messages);
+    fn built_by(builds: impl IntoIterator<Item = Run>, extent: Extent) -> Result<Self> {
+        let mut built = Vec::new();
+        for cargo in builds {
+            built.extend(build(cargo)?);
+        }
         built.sort_by_key(|program| {
             (!LONG.contains(&program.name.as_str()), program.needs_servers(), program.name.clone())
         });
-        if built.is_empty() {
-            return Err(failed("cargo does not name the test programs"));
-        }
         Ok(Self { built, extent })
     }
 
@@ -198,8 +177,7 @@ impl Programs {
             self.built.iter().filter(|program| program.name != FAULTS && !program.needs_nodes());
         let (mut etcd, mut others) = (Vec::new(), Vec::new());
         for program in programs {
-            let Some(selection) = program.select(self.extent, share, notes)? else { continue };
-            let command = program.command(self.extent).args(selection);
+            let command = program.command(self.extent).args(program.select(share, notes)?);
             let group = if program.name == ETCD_SERVERS { &mut etcd } else { &mut others };
             group.push((program.name.clone(), command.with_assets(assets)));
         }
@@ -231,6 +209,17 @@ impl Programs {
         }
         Ok(commands)
     }
+}
+
+/// Runs cargo, and returns the test programs that cargo has built.
+fn build(cargo: Run) -> Result<Vec<Program>> {
+    let command = format!("`{}`", cargo.line());
+    let failed = |why: &str| Error::new(&command, why, "fix what the compiler names above");
+    let cargo = cargo.args(["--quiet", "--message-format=json-render-diagnostics"]);
+    let messages = cargo.showing_errors().capture();
+    // Only JSON follows the exit status.
+    let built = programs(&messages.map_err(|why| failed(why.lines().next().unwrap_or_default()))?);
+    if built.is_empty() { Err(failed("cargo does not name the test programs")) } else { Ok(built) }
 }
 
 /// Runs one group of programs after the other.

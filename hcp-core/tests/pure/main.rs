@@ -16,3 +16,8 @@ mod sriov;
 mod update_graph;
 mod upgrade;
 mod upgrade_oracle;
+
+/// Chooses a number of cases: `full` if `HCP_TEST_ALL` is set, and `default` otherwise.
+fn repeats<T>(default: T, full: T) -> T {
+    if std::env::var_os("HCP_TEST_ALL").is_some() { full } else { default }
+}

@@ -501,7 +501,7 @@ fn carry_out(objects: &mut [Value], step: &hcp_core::upgrade::Step) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: hcp_testkit::repeats(40, 100), failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: crate::repeats(40, 100), failure_persistence: None, ..ProptestConfig::default() })]
 
     /// Each step is allowed when its turn comes, and the steps that are computed then are the rest of the plan.
     #[test]

@@ -274,6 +274,7 @@ mod tests {
     }
 
     #[tokio::test]
+    #[ignore = "needs etcd: cargo xtask test"]
     async fn a_long_call_ends_if_its_member_hangs() {
         let world = World::start().await;
         let via = session_in(&world.client.inner, "HashKV", world.name(1), world.id).await.unwrap();
@@ -284,6 +285,7 @@ mod tests {
     }
 
     #[tokio::test]
+    #[ignore = "needs etcd: cargo xtask test"]
     async fn a_member_is_removed_added_and_promoted_and_asking_again_is_success() {
         let world = World::start().await;
         let (client, id) = (&world.client, world.id);
@@ -314,6 +316,7 @@ mod tests {
     }
 
     #[tokio::test]
+    #[ignore = "needs etcd: cargo xtask test"]
     async fn a_learner_is_seen_as_one_and_a_second_is_refused() {
         let world = World::start().await;
         let (client, id, via) = (&world.client, world.id, world.name(0));
@@ -345,6 +348,7 @@ mod tests {
     }
 
     #[tokio::test]
+    #[ignore = "needs etcd: cargo xtask test"]
     async fn the_wrong_cluster_is_not_touched() {
         let world = World::start().await;
         let (client, wrong) = (&world.client, ClusterId::new(world.id.get() ^ 1));
@@ -372,6 +376,7 @@ mod tests {
     }
 
     #[tokio::test]
+    #[ignore = "needs etcd: cargo xtask test"]
     async fn the_leader_moves_and_snapshots_are_verified() {
         let world = World::start().await;
         let (client, id) = (&world.client, world.id);

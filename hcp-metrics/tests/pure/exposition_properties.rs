@@ -134,7 +134,7 @@ fn in_chunks(
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(hcp_testkit::repeats(500, 2_000)))]
+    #![proptest_config(ProptestConfig::with_cases(crate::repeats(500, 2_000)))]
 
     #[test]
     fn the_result_does_not_depend_on_the_chunks(

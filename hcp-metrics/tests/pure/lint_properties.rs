@@ -118,7 +118,7 @@ fn outcome(rules: &Rules, labels: &Labels) -> Option<Labels> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(hcp_testkit::repeats(200, 800)))]
+    #![proptest_config(ProptestConfig::with_cases(crate::repeats(200, 800)))]
 
     #[test]
     fn findings_without_a_payload_are_true_for_all_series(

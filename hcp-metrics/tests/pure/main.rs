@@ -27,3 +27,8 @@ mod usage;
 mod usage_forecast;
 #[cfg(feature = "usage")]
 mod usage_readers;
+
+/// Chooses a number of cases: `full` if `HCP_TEST_ALL` is set, and `default` otherwise.
+fn repeats<T>(default: T, full: T) -> T {
+    if std::env::var_os("HCP_TEST_ALL").is_some() { full } else { default }
+}

@@ -1,4 +1,4 @@
-//! The filter for protobuf. `tests/servers/real_prometheus` compares it with a real Prometheus.
+//! The filter for protobuf. The module `real_prometheus` of `hcp-server-tests` compares it with a real Prometheus.
 
 pub(crate) mod encode;
 

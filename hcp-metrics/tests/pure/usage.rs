@@ -1,4 +1,4 @@
-//! Rules from usage. `tests/servers/real_prometheus` checks derived sets on a real Prometheus.
+//! Rules from usage. The module `real_prometheus` of `hcp-server-tests` checks derived sets on a real Prometheus.
 
 use hcp_core::input::Input;
 use hcp_metrics::exposition::{FilterOptions, filter};
@@ -248,7 +248,7 @@ fn rules_and_payloads_can_come_from_files() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(hcp_testkit::repeats(50, 2000)))]
+    #![proptest_config(ProptestConfig::with_cases(crate::repeats(50, 2000)))]
 
     #[test]
     fn a_derived_set_breaks_nothing_on_another_payload(

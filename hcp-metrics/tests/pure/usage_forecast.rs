@@ -166,7 +166,7 @@ fn if_nothing_breaks_no_series_that_a_query_could_select_is_harmed() {
         prop::collection::vec(rule(), 1..4),
         any::<bool>(),
     );
-    let cases = hcp_testkit::repeats(600, 6_000);
+    let cases = crate::repeats(600, 6_000);
     let options = ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(cases) };
     let mut runner =
         TestRunner::new_with_rng(options, TestRng::deterministic_rng(RngAlgorithm::ChaCha));

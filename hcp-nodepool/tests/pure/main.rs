@@ -12,3 +12,8 @@ mod files;
 mod manifests;
 mod rollout;
 mod simulation;
+
+/// Chooses a number of cases: `full` if `HCP_TEST_ALL` is set, and `default` otherwise.
+fn repeats<T>(default: T, full: T) -> T {
+    if std::env::var_os("HCP_TEST_ALL").is_some() { full } else { default }
+}

@@ -352,7 +352,7 @@ fn run(scenario: &Scenario, strategy: &Strategy) -> Result<(), (String, Timeline
 #[expect(clippy::disallowed_methods, reason = "a test has no host that configures it")]
 fn promises_hold_in_random_scenarios() {
     let only = std::env::var("SEED").ok().map(|seed| seed.parse().expect("SEED is a number"));
-    let count = hcp_testkit::repeats(1_000, 10_000);
+    let count = crate::repeats(1_000, 10_000);
     let seeds = only.map_or(0..count, |seed: u64| seed..seed + 1);
     let threads = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     std::thread::scope(|scope| {

@@ -65,7 +65,7 @@ impl RealWorld {
     /// Returns the command that plays this day again.
     #[must_use]
     pub fn command(hcpctl: &Path, day: &Day) -> String {
-        let runner = "cargo run --all-features --example days --";
+        let runner = "cargo run -p hcp-testkit --features s3 --example days --";
         let command = format!("{runner} {} {} --verbose", hcpctl.display(), day.seed);
         if *day == Day::of(day.seed) {
             return command;

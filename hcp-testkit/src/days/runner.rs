@@ -42,7 +42,7 @@ pub fn shrink(mut report: Report, play: impl Fn(&Day) -> Report) -> Report {
     }
 }
 
-#[cfg(test)]
+#[cfg(all(test, feature = "s3"))]
 mod tests {
     use super::*;
     use crate::days::{FaultKind, RealWorld};

@@ -8,7 +8,7 @@ use std::fs;
 
 use crate::help::{self, Argument, Help};
 
-const REWRITE: &str = "HCP_REWRITE=1 cargo test --all-features --test files reference";
+const REWRITE: &str = "HCP_REWRITE=1 cargo test --workspace --all-features --test files reference";
 
 #[test]
 fn the_commands_are_up_to_date() {

@@ -20,6 +20,7 @@ const K8S: &str = "k8s-openapi";
 /// Returns a package that depends on our libraries, and on all that the workspace depends on.
 pub(super) fn dependencies() -> Result<Program> {
     let tree = Run::cargo(["tree", "--all-features", "--depth=1", "--prefix=none"]).args([
+        "--workspace",
         "--no-dedupe",
         "--edges=normal,dev",
         "--format={p} {f}",

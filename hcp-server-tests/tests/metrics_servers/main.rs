@@ -1,0 +1,10 @@
+//! The tests of `hcp-metrics` that start Prometheus or an API server.
+
+#[expect(dead_code, reason = "these tests write only histograms")]
+#[path = "../../../hcp-metrics/tests/pure/protobuf/encode.rs"]
+mod encode;
+mod real_prometheus;
+mod schema;
+
+const PROTOBUF: &str =
+    "application/vnd.google.protobuf; proto=io.prometheus.client.MetricFamily; encoding=delimited";
