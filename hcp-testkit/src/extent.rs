@@ -1,6 +1,4 @@
-//! The extent of a test run. `cargo xtask test` sets `HCP_TEST_ALL` for `--all`, and `HCP_TEST_SHORT` without options.
-
-use std::io::Write as _;
+//! The extent of a test run. `cargo xtask test` sets `HCP_TEST_ALL` for `--all`.
 
 /// Returns `true` if `HCP_TEST_ALL` asks for the long repeats.
 #[must_use]
@@ -8,20 +6,7 @@ pub fn is_full_run() -> bool {
     std::env::var_os("HCP_TEST_ALL").is_some()
 }
 
-/// Returns `true` if `HCP_TEST_SHORT` says that this run provides no Kubernetes.
-pub(crate) fn is_short_run() -> bool {
-    std::env::var_os("HCP_TEST_SHORT").is_some()
-}
-
 /// Chooses a number of seeds or cases: `full` in a [full run](is_full_run), and `default` otherwise.
 pub fn repeats<T>(default: T, full: T) -> T {
     if is_full_run() { full } else { default }
-}
-
-/// Reports that the current test is not part of this run. `cargo xtask test` repeats the line in its summary.
-pub fn leave_out(reason: &str) {
-    let thread = std::thread::current();
-    let line = format!("\nLEFT OUT: {} ({reason})\n", thread.name().unwrap_or("a test"));
-    // The test harness would hide `eprintln!`. Without standard error, there is nobody to tell.
-    let _ = std::io::stderr().write_all(line.as_bytes());
 }

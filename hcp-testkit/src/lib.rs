@@ -103,7 +103,7 @@ pub use cluster::EtcdCluster;
 pub use damage::FlipTarget;
 pub use error::TestkitError;
 pub use eventually::eventually;
-pub use extent::{is_full_run, leave_out, repeats};
+pub use extent::{is_full_run, repeats};
 #[cfg(feature = "kube")]
 pub use hosted_etcd::{HostedEtcd, KubeletServer};
 #[cfg(feature = "kube")]

@@ -39,22 +39,16 @@ pub(crate) struct Notes {
 }
 
 impl Notes {
-    /// Notes the time of a program, and its tests that are ignored or have left the run.
+    /// Notes the time of a program, and its ignored tests.
     pub(crate) fn ran(&self, program: &str, ended: &Ended) {
         let verdict = if ended.failure.is_some() { "FAILED" } else { "passed" };
         self.programs
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .push(row(program, ended.took, verdict));
-        // The harness counts a test that leaves the run as passed.
-        let left = ended.output.lines().filter(|line| line.starts_with("LEFT OUT: ")).count();
-        self.passed
-            .fetch_add(count(&ended.output, " passed").saturating_sub(left), Ordering::Relaxed);
+        self.passed.fetch_add(count(&ended.output, " passed"), Ordering::Relaxed);
         self.failed.fetch_add(count(&ended.output, " failed"), Ordering::Relaxed);
-        self.ignored.fetch_add(count(&ended.output, " ignored") + left, Ordering::Relaxed);
-        for test in ended.output.lines().filter_map(|line| line.strip_prefix("LEFT OUT: ")) {
-            self.leave_out(format!("{program}: {test}"));
-        }
+        self.ignored.fetch_add(count(&ended.output, " ignored"), Ordering::Relaxed);
         let tests = ended.output.lines().filter_map(|line| line.strip_prefix("test "));
         for (test, why) in tests.filter_map(|line| line.split_once(" ... ignored, ")) {
             // Another test starts such a one as its child process.
@@ -179,12 +173,12 @@ mod tests {
     #[test]
     fn a_test_that_leaves_the_run_is_named() {
         let notes = Notes::default();
-        let output = "ok\nLEFT OUT: a (why)\ntest b ... ignored, long\ntest c ... ok\ntest result: ok. 12 passed; 0 failed; 1 ignored";
+        let output = "ok\ntest b ... ignored, long\ntest c ... ok\ntest result: ok. 12 passed; 0 failed; 1 ignored";
         notes.ran("hcp/src", &Run::new("echo").args([output]).listen());
         let counts =
             [notes.passed, notes.failed, notes.ignored].map(super::AtomicUsize::into_inner);
-        assert_eq!(counts, [11, 0, 2]);
+        assert_eq!(counts, [12, 0, 1]);
         let named = Vec::from_iter(notes.left_out.into_inner().unwrap());
-        assert_eq!(named, ["hcp/src: a (why)", "hcp/src: b (long)"]);
+        assert_eq!(named, ["hcp/src: b (long)"]);
     }
 }

@@ -11,7 +11,7 @@ use crate::lanes::Record;
 use crate::part::Part;
 use crate::program_names::{ETCD_SERVERS, FAULTS, HOSTED_CLUSTERS, HYPERSHIFT, NODES};
 use crate::rotation::{ROTATIONS, Share};
-use crate::run::{Run, shown};
+use crate::run::{Run, on_path, shown};
 use crate::setup::Folders;
 use crate::summary::Notes;
 use crate::{compile, examples, lanes};
@@ -20,13 +20,17 @@ const NODEPOOL_SERVERS: &str = "hcp-server-tests/tests/nodepool_servers";
 /// The program whose tests with etcd are ignored, so that `cargo test` passes without etcd.
 const ETCD_UNITS: &str = "hcp-etcd/src";
 /// The programs whose ignored tests are long, and belong to `--all`.
-const WITH_LONG_TESTS: [&str; 5] = [
+const WITH_LONG_TESTS: [&str; 6] = [
+    ETCD_SERVERS,
     HOSTED_CLUSTERS,
     "hcp/tests/dump",
     "hcp-server-tests/tests/metrics_servers",
     NODEPOOL_SERVERS,
     "hcpctl/tests/files.rs",
 ];
+/// The ignored tests, by a part of their name, that need a server which xtask does not provide.
+const NEEDS: [(&str, &str); 3] =
+    [("azurite", "azurite-blob"), ("seaweedfs", "weed"), ("each_fold_of_a_soak", "weed")];
 /// The programs that take minutes. They start first, and the other programs with servers last.
 const LONG: [&str; 3] = [HOSTED_CLUSTERS, "hcp-runbooks/src", NODEPOOL_SERVERS];
 /// The ends of the names of programs in which all tests need servers.
@@ -76,9 +80,15 @@ impl Program {
             return Ok(["--include-ignored", "--skip=::restoring_process"].map(Into::into).into());
         }
         let mut arguments = vec!["--exact".to_owned()];
+        let (tests, ignored) = self.tests()?;
+        for (part, server) in NEEDS.into_iter().filter(|(_, server)| on_path(server).is_none()) {
+            for test in ignored.iter().filter(|test| test.contains(part)) {
+                notes.leave_out(format!("{}: {test} (--all, with `{server}` on PATH)", self.name));
+                arguments.push(format!("--skip={test}"));
+            }
+        }
         let rotation = ROTATIONS.iter().find(|rotation| rotation.program == self.name);
         if let (Some(rotation), Some(share)) = (rotation, share) {
-            let (tests, ignored) = self.tests()?;
             arguments.push("--include-ignored".to_owned());
             for (test, option) in rotation.left_out(share, &tests, &ignored)? {
                 notes.leave_out(format!("{}: {test} ({option})", self.name));

@@ -62,12 +62,12 @@ fn sample() -> Vec<Value> {
     serde_saphyr::from_multiple(&text.collect::<String>()).unwrap()
 }
 
-async fn start() -> Option<KubeEnv> {
-    let env = KubeEnv::builder().start_or_skip().await.unwrap()?;
+async fn start() -> KubeEnv {
+    let env = KubeEnv::builder().start().await.unwrap();
     for namespace in ["clusters", "hypershift"] {
         env.create_namespace(namespace).await.unwrap();
     }
-    Some(env)
+    env
 }
 
 /// Returns the report of each cluster.
@@ -83,7 +83,7 @@ fn reports(fleet: &Fleet) -> Vec<String> {
 
 #[tokio::test]
 async fn a_cluster_and_a_file_give_the_same_answers() {
-    let Some(env) = start().await else { return };
+    let env = start().await;
     env.install_crds(&crds()).await.unwrap();
     let client = env.client();
     for object in sample() {
@@ -132,7 +132,7 @@ async fn a_cluster_and_a_file_give_the_same_answers() {
 
 #[tokio::test]
 async fn missing_permissions_are_named() {
-    let Some(env) = start().await else { return };
+    let env = start().await;
     env.install_crds(&crds()).await.unwrap();
     let kubectl = |arguments: &[&str]| {
         assert!(env.kubectl().args(arguments).output().unwrap().status.success());
@@ -157,7 +157,7 @@ async fn missing_permissions_are_named() {
 /// Another version of `HyperShift` can have other definitions.
 #[tokio::test]
 async fn an_unreadable_object_does_not_hide_others() {
-    let Some(env) = start().await else { return };
+    let env = start().await;
     let client = env.client();
     let error = Fleet::read(&client).await.unwrap_err();
     assert!(matches!(error, FleetError::NotServed { .. }), "{error:?}");

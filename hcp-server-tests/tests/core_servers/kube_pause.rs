@@ -28,9 +28,9 @@ fn the_futures_can_be_sent_to_another_thread() {
     });
 }
 
-/// Creates a hosted cluster of two pools in the test's own namespace. `None` if Kubernetes is missing.
-async fn real(namespace: &str, specs: &Specs) -> Option<(KubeShare, PlayedOperator)> {
-    let env = crate::shared::SERVER.join().await.unwrap()?;
+/// Creates a hosted cluster of two pools in the test's own namespace.
+async fn real(namespace: &str, specs: &Specs) -> (KubeShare, PlayedOperator) {
+    let env = crate::shared::SERVER.join().await.unwrap();
     let namespaces = kube::Api::<Namespace>::all(env.client.clone());
     for name in [namespace, &format!("{namespace}-{}", CLUSTER.1)] {
         let object = serde_json::from_value(json!({ "metadata": { "name": name } })).unwrap();
@@ -39,7 +39,7 @@ async fn real(namespace: &str, specs: &Specs) -> Option<(KubeShare, PlayedOperat
     let operator = PlayedOperator::new(env.client.clone(), namespace, CLUSTER.1, now());
     operator.create_cluster(specs, &["a", "b"]).await.unwrap();
     operator.reconcile().await.unwrap();
-    Some((env, operator))
+    (env, operator)
 }
 
 /// The objects that are missing to the proof now.
@@ -57,7 +57,7 @@ async fn own(operator: &PlayedOperator, kind: &str, name: &str) -> Value {
 
 #[tokio::test]
 async fn each_level_is_named_until_its_operator_has_seen_the_pause() {
-    let Some((env, operator)) = real(CLUSTER.0, &Specs::full()).await else { return };
+    let (env, operator) = real(CLUSTER.0, &Specs::full()).await;
     let client = env.client.clone();
     let names = [("HostedCluster", "one"), ("NodePool", "a"), ("NodePool", "b")];
     let mut before = Vec::new();
@@ -138,7 +138,7 @@ fn warnings(proof: &PauseProof) -> Vec<&'static str> {
 
 #[tokio::test]
 async fn a_server_without_cluster_api_has_no_machines() {
-    let Some(env) = KubeEnv::builder().start_or_skip().await.unwrap() else { return };
+    let env = KubeEnv::builder().start().await.unwrap();
     env.install_crds(&hcp_core::api::crds()).await.unwrap();
     for namespace in [CLUSTER.0, "clusters-one"] {
         env.create_namespace(namespace).await.unwrap();
@@ -152,7 +152,7 @@ async fn a_server_without_cluster_api_has_no_machines() {
 
 #[tokio::test]
 async fn a_proof_comes_by_watch_when_the_operators_act() {
-    let Some((env, operator)) = real("watched", &Specs::full()).await else { return };
+    let (env, operator) = real("watched", &Specs::full()).await;
     let client = env.client.clone();
     let target = Target::new("watched", CLUSTER.1);
     let paused = pause(&client, &target, &request(), now).await.unwrap();
@@ -167,7 +167,7 @@ async fn a_proof_comes_by_watch_when_the_operators_act() {
 
 #[tokio::test]
 async fn the_server_refuses_what_was_planned_for_another_version_and_what_its_crd_forbids() {
-    let Some((env, operator)) = real("refused", &Specs::full()).await else { return };
+    let (env, operator) = real("refused", &Specs::full()).await;
     let api = operator.api("HostedCluster");
     let patch =
         async |patch: Value| api.patch("one", &PatchParams::default(), &Patch::Merge(patch)).await;
@@ -193,7 +193,7 @@ async fn the_provider_of_bare_metal_is_stopped_or_named() {
     let mut specs = Specs::full();
     specs.hosted_cluster["platform"] =
         json!({ "type": "Agent", "agent": { "agentNamespace": "hosts" } });
-    let Some((env, operator)) = real("metal", &specs).await else { return };
+    let (env, operator) = real("metal", &specs).await;
     let client = env.client.clone();
     let target = Target::new("metal", CLUSTER.1);
     let labels = json!({ "app": "provider" });

@@ -15,7 +15,7 @@ use crate::pause_fixtures::{CLUSTER, now};
 /// One server serves all cases: its start takes longer than they do.
 #[tokio::test]
 async fn a_pause_survives_faults() {
-    let Some(env) = KubeEnv::builder().start_or_skip().await.unwrap() else { return };
+    let env = KubeEnv::builder().start().await.unwrap();
     env.install_crds(&definitions()).await.unwrap();
     for namespace in [CLUSTER.0, "clusters-one"] {
         env.create_namespace(namespace).await.unwrap();

@@ -90,8 +90,8 @@ fn texts() -> Vec<String> {
     (0..TEXTS).map(|_| strategy.new_tree(&mut runner).unwrap().current()).collect()
 }
 
-/// Returns Go's answer to each text, or `None` if Go is not installed.
-fn ask_go(texts: &[String]) -> Option<Vec<Answer>> {
+/// Returns Go's answer to each text.
+fn ask_go(texts: &[String]) -> Vec<Answer> {
     let directory = tempfile::tempdir().unwrap();
     let module = Path::new(env!("CARGO_MANIFEST_DIR")).join("../hcp-testkit/golang");
     assert!(module.is_dir(), "{} is missing", module.display());
@@ -106,14 +106,7 @@ fn ask_go(texts: &[String]) -> Option<Vec<Answer>> {
         .env("GOFLAGS", "-mod=mod")
         .env("GOTOOLCHAIN", "local")
         .status();
-    match build {
-        Ok(status) => assert!(status.success(), "go build failed: {status}"),
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
-            assert!(std::env::var_os("CI").is_none(), "CI must have Go on its PATH");
-            return None;
-        }
-        Err(error) => panic!("go: {error}"),
-    }
+    assert!(build.expect("this test needs `go` on PATH").success(), "go build failed");
     let mut child =
         Command::new(program).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
     let mut stdin = child.stdin.take().unwrap();
@@ -124,16 +117,13 @@ fn ask_go(texts: &[String]) -> Option<Vec<Answer>> {
     writer.join().unwrap();
     assert!(output.status.success(), "the oracle failed: {}", output.status);
     let lines = output.stdout.split(|byte| *byte == b'\n').filter(|line| !line.is_empty());
-    Some(lines.map(|line| serde_json::from_slice(line).unwrap()).collect())
+    lines.map(|line| serde_json::from_slice(line).unwrap()).collect()
 }
 
 #[test]
 fn we_read_what_go_reads_and_admit_what_the_crd_admits() {
     let texts = texts();
-    let Some(answers) = ask_go(&texts) else {
-        println!("NOT RUN: pause_oracle compares with Go, and there is no `go` on PATH");
-        return;
-    };
+    let answers = ask_go(&texts);
     assert_eq!(answers.len(), texts.len());
     let (mut times, mut words, mut neither) = (0, 0, 0);
     for (text, answer) in texts.iter().zip(&answers) {

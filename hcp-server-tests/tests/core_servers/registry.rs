@@ -10,7 +10,7 @@ use hcp_core::api::ImageContentSource;
 use hcp_core::platform::Architecture;
 use hcp_core::release::oci_client::client::{Certificate, CertificateEncoding, ClientConfig};
 use hcp_core::release::{ImageRef, PullSecret, ReadReleaseError, ReleaseImage, read_release};
-use hcp_testkit::{Registry, TestkitError};
+use hcp_testkit::Registry;
 use serde_json::{Value, json};
 
 const REPOSITORY: &str = "openshift-release-dev/ocp-release";
@@ -19,18 +19,10 @@ const CONFIG: &str = "application/vnd.oci.image.config.v1+json";
 const MANIFEST: &str = "application/vnd.oci.image.manifest.v1+json";
 const INDEX: &str = "application/vnd.oci.image.index.v1+json";
 
-/// Starts a registry. Returns `None` and says so if this machine has no `docker-registry`.
 #[expect(clippy::disallowed_methods, reason = "the test owns its process")]
-async fn start() -> Option<Registry> {
+async fn start() -> Registry {
     let _ = rustls::crypto::ring::default_provider().install_default();
-    match Registry::start().await {
-        Ok(registry) => Some(registry),
-        Err(error @ TestkitError::AssetMissing { .. }) => {
-            eprintln!("NOT RUN: {error}");
-            None
-        }
-        Err(error) => panic!("{error:?}"),
-    }
+    Registry::start().await.unwrap()
 }
 
 fn layer(files: &[(&str, &Value)]) -> Vec<u8> {
@@ -112,7 +104,7 @@ async fn read(
 
 #[tokio::test]
 async fn version_components_and_architectures_are_read_by_tag_and_by_digest() {
-    let Some(registry) = start().await else { return };
+    let registry = start().await;
     let secret = pull_secret(&registry, Registry::PASSWORD);
     let layers = [layer(&[("etc/os-release", &json!("rhel"))]), release_layer("4.17.12")];
     let (amd64, arm64) = (
@@ -140,7 +132,7 @@ async fn version_components_and_architectures_are_read_by_tag_and_by_digest() {
 
 #[tokio::test]
 async fn errors_tell_the_cause_and_no_password() {
-    let Some(registry) = start().await else { return };
+    let registry = start().await;
     let layer = release_layer("4.17.12");
     push(&registry, "one", "amd64", std::slice::from_ref(&layer)).await;
     let one = image(&registry, ":one");
@@ -165,7 +157,7 @@ async fn errors_tell_the_cause_and_no_password() {
 
 #[tokio::test]
 async fn mirrors_are_tried_in_order() {
-    let Some(registry) = start().await else { return };
+    let registry = start().await;
     let secret = pull_secret(&registry, Registry::PASSWORD);
     push(&registry, "one", "amd64", &[release_layer("4.17.12")]).await;
     let source: ImageRef = format!("quay.invalid/{REPOSITORY}:one").parse().unwrap();
@@ -186,7 +178,7 @@ async fn mirrors_are_tried_in_order() {
 
 #[tokio::test]
 async fn a_registry_that_never_answers_costs_only_time() {
-    let Some(registry) = start().await else { return };
+    let registry = start().await;
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
     let one = format!("{}/{REPOSITORY}:one", silent.local_addr().unwrap()).parse().unwrap();
     tokio::time::pause();

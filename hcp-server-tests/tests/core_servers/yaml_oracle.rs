@@ -65,7 +65,7 @@ fn read(env: &KubeEnv, texts: &[String]) -> Vec<(Value, Value)> {
 
 #[tokio::test]
 async fn kubernetes_reads_what_we_write_and_we_read_as_it_does() {
-    let Some(env) = KubeEnv::builder().start_or_skip().await.unwrap() else { return };
+    let env = KubeEnv::builder().start().await.unwrap();
     let mut values = samples(&value());
     values.push("\tat the start of a message\nof two lines".into());
     let write = |value| yaml::to_string(&json!({ "spec": value })).unwrap();

@@ -53,10 +53,8 @@ async fn elections_are_a_warning_while_they_go_on() {
 }
 
 #[tokio::test]
+#[ignore = "needs strace: cargo xtask test --all"]
 async fn a_slow_disk_is_a_warning_while_it_is_slow() {
-    if !hcp_testkit::is_full_run() {
-        return hcp_testkit::leave_out("needs strace: cargo xtask test --all");
-    }
     let (cluster, client, mut window) = start(1).await;
     let mut delay = Command::new("strace")
         .args(["-qfo/dev/null", "-efdatasync", "--inject=fdatasync:delay_enter=300ms"])

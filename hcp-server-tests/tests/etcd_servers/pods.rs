@@ -25,7 +25,7 @@ fn executor(
 #[tokio::test]
 async fn a_member_that_lost_its_volume_is_repaired_while_clients_write() {
     let builder = KubeEnv::builder().with_controller_manager();
-    let Some(env) = builder.start_or_skip().await.unwrap() else { return };
+    let env = builder.start().await.unwrap();
     let pods = hcp_testkit::HostedEtcd::start(&env, "prod", 3).await.unwrap();
     let claims: Api<PersistentVolumeClaim> = Api::namespaced(env.client(), pods.namespace());
     let volumes: Api<PersistentVolume> = Api::all(env.client());

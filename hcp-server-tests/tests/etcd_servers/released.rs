@@ -152,7 +152,7 @@ fn the_earliest_history_still_knows_its_cluster() {
 
 #[tokio::test]
 async fn the_lease_and_a_volume_that_was_set_aside_are_understood() {
-    let Some(env) = KubeEnv::builder().start_or_skip().await.unwrap() else { return };
+    let env = KubeEnv::builder().start().await.unwrap();
     env.create_namespace("clusters-prod").await.unwrap();
     let mut lease: Lease =
         from_str(include_str!("../../../hcp-etcd/tests/data/released/lease.json")).unwrap();

@@ -32,10 +32,7 @@ async fn hidden_members_are_reached() {
             .unwrap();
         return expect(&etcd.client().unwrap(), &[None; 3]).await;
     }
-    let Some(env) = KubeEnv::builder().with_controller_manager().start_or_skip().await.unwrap()
-    else {
-        return;
-    };
+    let env = KubeEnv::builder().with_controller_manager().start().await.unwrap();
     let pods = hcp_testkit::HostedEtcd::start(&env, "prod", 3).await.unwrap();
     let etcd = HostedEtcd::of_namespace(&env.client(), NAMESPACE).await.unwrap();
     let only = |access| etcd.clone().with_access(access).client().unwrap();

@@ -72,7 +72,7 @@ struct Counts {
 }
 
 async fn compare(major: u32, compat: LabelCompat, kube_apiserver: &Counts) {
-    let Some(program) = bench::program(major) else { return };
+    let program = bench::program(major);
     let now = now();
     let pages = pages(now, major >= 3);
     let bench = Bench::start(&program, compat, &pages).await;

@@ -16,7 +16,7 @@ struct FilterSpec {
 
 #[tokio::test]
 async fn the_api_server_keeps_rules_and_refuses_an_unknown_action() {
-    let Some(env) = KubeEnv::builder().start_or_skip().await.unwrap() else { return };
+    let env = KubeEnv::builder().start().await.unwrap();
     env.install_crds(&[Filter::crd()]).await.unwrap();
     let filters = Api::<Filter>::all(env.client());
     let rules = Action::ALL.map(|action| {

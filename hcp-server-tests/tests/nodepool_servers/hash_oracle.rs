@@ -2,7 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use std::io::{ErrorKind, Write as _};
+use std::io::Write as _;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
@@ -129,8 +129,8 @@ fn ours(manifests: &[String]) -> String {
     config_hash(&manifests, &manifests.pools[0]).unwrap()
 }
 
-/// HyperShift's hash of each variant, or `None` without Go.
-fn theirs(variants: &[Vec<String>]) -> Option<Vec<String>> {
+/// HyperShift's hash of each variant.
+fn theirs(variants: &[Vec<String>]) -> Vec<String> {
     let directory = tempfile::tempdir().unwrap();
     let program = directory.path().join("hypershift");
     let build = Command::new("go")
@@ -141,13 +141,7 @@ fn theirs(variants: &[Vec<String>]) -> Option<Vec<String>> {
         .arg(".")
         .current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("../hcp-nodepool/tests/hypershift"))
         .status();
-    match build {
-        Err(error) if error.kind() == ErrorKind::NotFound => {
-            assert!(std::env::var_os("CI").is_none(), "CI must have Go on its PATH");
-            return None;
-        }
-        build => assert!(build.unwrap().success(), "go build failed"),
-    }
+    assert!(build.expect("this test needs `go` on PATH").success(), "go build failed");
     let mut child =
         Command::new(program).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
     let input: String = variants.iter().map(|texts| json!(texts).to_string() + "\n").collect();
@@ -156,16 +150,13 @@ fn theirs(variants: &[Vec<String>]) -> Option<Vec<String>> {
     let output = child.wait_with_output().unwrap();
     writer.join().unwrap();
     assert!(output.status.success(), "the oracle failed: {}", output.status);
-    Some(String::from_utf8(output.stdout).unwrap().lines().map(str::to_owned).collect())
+    String::from_utf8(output.stdout).unwrap().lines().map(str::to_owned).collect()
 }
 
 #[test]
 fn two_configurations_are_equal_for_us_if_they_are_for_hypershift() {
     let variants = variants();
-    let Some(theirs) = theirs(&variants) else {
-        println!("NOT RUN: hash_oracle compares with Go, and there is no `go` on PATH");
-        return;
-    };
+    let theirs = theirs(&variants);
     assert_eq!(theirs.len(), variants.len());
     let ours: Vec<_> = variants.iter().map(|texts| ours(texts)).collect();
     let (mut equal, mut wrong) = (0, Vec::new());

@@ -17,7 +17,6 @@ use super::access::Access;
 use super::programs::Layout;
 use super::{KubeEnv, PATIENCE};
 use crate::client::POLL;
-use crate::extent::is_short_run;
 use crate::ports::Ports;
 use crate::server_process::ServerProcess;
 use crate::{Certificate, EtcdCluster, KubeAssets, Pki, TestkitError};
@@ -85,10 +84,6 @@ impl KubeEnvBuilder {
     }
 
     async fn start_servers(self) -> Result<KubeEnv, TestkitError> {
-        if is_short_run() {
-            let why = "the short run has no Kubernetes; list this test in xtask/src/short_run.rs";
-            return Err(TestkitError::Unexpected(why.into()));
-        }
         let began = Instant::now();
         let deadline = began + PATIENCE;
         let assets = KubeAssets::find()?;
@@ -134,21 +129,6 @@ impl KubeEnvBuilder {
         })
     }
 
-    /// Like [`Self::start`], but returns `None` if the programs of Kubernetes are missing. Use it for tests that a
-    /// developer may skip.
-    ///
-    /// A skipped test prints a warning, even if the test harness hides the output of tests. If the variable `CI` is
-    /// set, missing programs are an error.
-    ///
-    /// # Errors
-    /// The errors of [`Self::start`].
-    pub async fn start_or_skip(self) -> Result<Option<KubeEnv>, TestkitError> {
-        match self.start().await {
-            Ok(env) => Ok(Some(env)),
-            Err(error) => skip_unless_ci(error, std::env::var_os("CI").is_some()).map(|()| None),
-        }
-    }
-
     fn start_apiserver(
         &self,
         layout: &Layout<'_>,
@@ -192,17 +172,6 @@ impl Files {
             kubeconfig: &self.kubeconfig,
         }
     }
-}
-
-fn skip_unless_ci(error: TestkitError, is_ci: bool) -> Result<(), TestkitError> {
-    if is_ci || !matches!(error, TestkitError::AssetMissing { .. }) {
-        return Err(error);
-    }
-    // `writeln!` is not captured by the test harness, as `eprintln!` would be.
-    let thread = std::thread::current();
-    let test = thread.name().unwrap_or("a test");
-    let said = writeln!(std::io::stderr(), "warning: {test} was NOT RUN: {error}");
-    said.map_err(TestkitError::io("write to", Path::new("standard error")))
 }
 
 fn uri(port: u16) -> Result<Uri, TestkitError> {
@@ -271,19 +240,5 @@ async fn wait_for_default_namespace(
             return Err(TestkitError::not_ready("the namespace `default`", PATIENCE, "missing"));
         }
         sleep(POLL).await;
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_what_is_missing_is_passed_over_and_nothing_in_ci() {
-        let missing =
-            || TestkitError::AssetMissing { name: "kube-apiserver".into(), looked: "-".into() };
-        assert!(skip_unless_ci(missing(), false).is_ok());
-        assert!(skip_unless_ci(missing(), true).is_err());
-        assert!(skip_unless_ci(TestkitError::Unexpected("broken".into()), false).is_err());
     }
 }

@@ -44,30 +44,26 @@ impl SharedKubeEnv {
         Self { running: Mutex::const_new(Weak::new()), prepare }
     }
 
-    /// Joins the running server, or starts the server. Returns `None` if Kubernetes is missing; see
-    /// [`start_or_skip`](super::KubeEnvBuilder::start_or_skip).
+    /// Joins the running server, or starts the server.
     ///
     /// # Errors
     /// The error of the start, or of the preparation.
-    pub async fn join(&self) -> Result<Option<KubeShare>, Box<dyn Error>> {
+    pub async fn join(&self) -> Result<KubeShare, Box<dyn Error>> {
         let mut running = self.running.lock().await;
         let env = if let Some(env) = running.upgrade() {
             env
         } else {
             let started = RUNTIME.spawn(start(self.prepare)).await?;
-            let Some(env) = started.map_err(|error| error as Box<dyn Error>)? else {
-                return Ok(None);
-            };
-            Arc::new(env)
+            Arc::new(started.map_err(|error| error as Box<dyn Error>)?)
         };
         *running = Arc::downgrade(&env);
         let client = env.client_for("test", &["system:masters"])?;
-        Ok(Some(KubeShare { env, client }))
+        Ok(KubeShare { env, client })
     }
 }
 
-async fn start(prepare: Prepare) -> Result<Option<KubeEnv>, Box<dyn Error + Send + Sync>> {
-    let Some(env) = KubeEnv::builder().start_or_skip().await? else { return Ok(None) };
+async fn start(prepare: Prepare) -> Result<KubeEnv, Box<dyn Error + Send + Sync>> {
+    let env = KubeEnv::builder().start().await?;
     prepare(&env).await?;
-    Ok(Some(env))
+    Ok(env)
 }

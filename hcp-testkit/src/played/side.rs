@@ -71,9 +71,9 @@ pub struct Side {
 }
 
 impl Side {
-    /// Starts an empty management cluster. Returns `None` if the test must be skipped.
-    pub async fn start(cloud: &Arc<Mutex<Cloud>>) -> Option<Self> {
-        let env = KubeEnv::builder().with_controller_manager().start_or_skip().await.unwrap()?;
+    /// Starts an empty management cluster.
+    pub async fn start(cloud: &Arc<Mutex<Cloud>>) -> Self {
+        let env = KubeEnv::builder().with_controller_manager().start().await.unwrap();
         let machines = PlayedNodes::definitions().unwrap().into_iter();
         let machines =
             machines.filter(|crd| ["Machine", "AgentMachine"].contains(&&*crd.spec.names.kind));
@@ -105,7 +105,7 @@ impl Side {
         maps.create(&PostParams::default(), &supported).await.unwrap();
         let now = "2026-01-01T00:00:00Z".parse::<Timestamp>().unwrap();
         let operator = PlayedOperator::new(env.client(), "clusters", "prod", now);
-        Some(Self { env, operator, has_dns: true.into(), cloud: cloud.clone() })
+        Self { env, operator, has_dns: true.into(), cloud: cloud.clone() }
     }
 
     /// Creates another hosted cluster in the same namespace.

@@ -41,10 +41,10 @@ pub struct TwoSides {
 
 impl TwoSides {
     /// A cluster with two nodes on the source, and neighbours on both sides.
-    pub async fn new() -> Option<Self> {
+    pub async fn new() -> Self {
         let cloud = Arc::default();
-        let source = Side::start(&cloud).await?;
-        let destination = Side::start(&cloud).await?;
+        let source = Side::start(&cloud).await;
+        let destination = Side::start(&cloud).await;
         let old = HostedEtcd::start(&source.env, "prod", 3).await.unwrap();
         let new = old.on(&destination.env).await.unwrap();
         let (operator, mut specs) = (&source.operator, Specs::full());
@@ -92,7 +92,7 @@ impl TwoSides {
         // The pods of etcd have a `localhost` of their own.
         config.endpoint = config.endpoint.map(|url| url.replace("localhost", "127.0.0.1"));
         let store = BackupStore::s3(&config).unwrap();
-        Some(Self { source, destination, old, new, s3, store, cloud })
+        Self { source, destination, old, new, s3, store, cloud }
     }
 
     /// Writes through the API of the cluster, wherever it serves, and plays the kubelets. Notes the

@@ -42,11 +42,10 @@ impl RealNodesBuilder {
     /// on the test's own thread.
     ///
     /// The new process gets `Some` when all nodes and static pods are ready, and does the work. The
-    /// first process gets `None` when that has succeeded. It also gets `None`, and prints
-    /// `LEFT OUT` with the reason, if this machine cannot run nodes or lacks their programs.
+    /// first process gets `None` when that has succeeded.
     ///
     /// # Errors
-    /// [`TestkitError`] if the cluster does not start, or the test has failed in the new process.
+    /// [`TestkitError`] if this machine cannot run nodes, the cluster does not start, or the test has failed in the new process.
     #[must_use]
     pub fn enter(self) -> BoxFuture<'static, Result<Option<RealNodes>, TestkitError>> {
         Box::pin(async move {

@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 
 use tokio::task::spawn_blocking;
 
-use crate::{EtcdAssets, TestkitError, leave_out};
+use crate::{EtcdAssets, TestkitError};
 
 pub(super) const NAME: &str = "bed.sh";
 const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/real_nodes/bed.sh");
@@ -49,8 +49,7 @@ pub(super) async fn run_test_inside() -> Result<(), TestkitError> {
     check.args([FILE, "check", PROGRAMS]);
     let obstacle = output(NAME, check).await?;
     if !obstacle.is_empty() {
-        leave_out(obstacle.trim());
-        return Ok(());
+        return Err(unexpected(obstacle.trim()));
     }
     let program = env::current_exe().map_err(TestkitError::io("find", Path::new("this test")))?;
     let etcd = EtcdAssets::find()?;

@@ -18,7 +18,7 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 use std::{env, fs};
 
-use hcp_testkit::{RealNodes, eventually, leave_out};
+use hcp_testkit::{RealNodes, eventually};
 use rustix::process::{Pid, Signal, kill_process_group};
 
 const PATIENCE: Duration = Duration::from_secs(240);
@@ -132,8 +132,7 @@ async fn nothing_is_left_after_a_panic_or_a_kill() {
         let mut lines = BufReader::new(test.stdout.take().unwrap()).lines().map(Result::unwrap);
         let Some(dir) = lines.find_map(|line| line.strip_prefix("running in ").map(str::to_owned))
         else {
-            assert!(test.wait().unwrap().success(), "the cluster has not started");
-            return leave_out("needs real nodes");
+            panic!("the cluster has not started: {:?}", test.wait());
         };
         // Every process of the cluster is in these cgroups, which cannot be removed before it ends.
         let has_cgroups = || {

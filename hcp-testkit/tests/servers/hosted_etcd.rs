@@ -29,7 +29,7 @@ async fn read(etcd: &HostedEtcd, pod: &str, key: &str) -> String {
 #[tokio::test]
 async fn etcd_runs_in_pods() {
     let builder = KubeEnv::builder().with_controller_manager();
-    let Some(env) = builder.start_or_skip().await.unwrap() else { return };
+    let env = builder.start().await.unwrap();
     let etcd = HostedEtcd::start(&env, "prod", 3).await.unwrap();
     etcd.client("etcd-0").await.unwrap().put("key", "value", None).await.unwrap();
     for pod in ["etcd-0", "etcd-1", "etcd-2"] {

@@ -19,7 +19,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 #[tokio::test]
 async fn controllers_act() {
     let builder = KubeEnv::builder().with_controller_manager();
-    let Some(env) = builder.start_or_skip().await.unwrap() else { return };
+    let env = builder.start().await.unwrap();
     println!("ready after {:?}", env.ready_after());
     env.create_namespace("work").await.unwrap();
     a_deployment_gets_a_replica_set_and_pods(&env).await;

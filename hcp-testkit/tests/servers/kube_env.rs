@@ -80,7 +80,7 @@ fn widget(name: &str, size: i64) -> DynamicObject {
 /// All cases share one environment, because its start takes longer than they do.
 #[tokio::test]
 async fn an_environment_is_a_kubernetes_api() {
-    let Some(env) = KubeEnv::builder().start_or_skip().await.unwrap() else { return };
+    let env = KubeEnv::builder().start().await.unwrap();
     println!("ready after {:?}", env.ready_after());
     a_config_map_is_created_read_patched_watched_and_deleted(&env).await;
     rbac_refuses_what_is_not_granted_and_allows_what_is(&env).await;
@@ -168,8 +168,8 @@ async fn new_kinds_can_be_listed_at_once(env: &KubeEnv) {
 
 #[tokio::test]
 async fn two_at_once_know_nothing_of_each_other_and_nothing_is_left_of_them() {
-    let start = || KubeEnv::builder().start_or_skip();
-    let (Some(one), Some(other)) = tokio::try_join!(start(), start()).unwrap() else { return };
+    let start = || KubeEnv::builder().start();
+    let (one, other) = tokio::try_join!(start(), start()).unwrap();
     let maps = |env: &KubeEnv| Api::<ConfigMap>::default_namespaced(env.client());
     maps(&one).create(&PostParams::default(), &config_map("a", "1")).await.unwrap();
     assert!(maps(&other).get_opt("a").await.unwrap().is_none());
@@ -201,9 +201,8 @@ fn is_there(process: u32) -> bool {
 
 #[tokio::test]
 async fn a_server_that_ends_at_its_start_says_why() {
-    let started = KubeEnv::builder().apiserver_arg("--no-such-flag").start_or_skip().await;
+    let started = KubeEnv::builder().apiserver_arg("--no-such-flag").start().await;
     match started {
-        Ok(None) => {}
         Err(TestkitError::Ended { program: "kube-apiserver", log, .. }) => {
             assert!(log.contains("unknown flag: --no-such-flag"), "{log}");
         }

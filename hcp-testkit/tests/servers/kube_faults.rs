@@ -29,7 +29,7 @@ async fn exists(env: &KubeEnv, name: &str) -> bool {
 /// All cases share one environment, because its start takes longer than they do.
 #[tokio::test]
 async fn requests_are_harmed_before_or_after_they_take_effect() {
-    let Some(env) = KubeEnv::builder().start_or_skip().await.unwrap() else { return };
+    let env = KubeEnv::builder().start().await.unwrap();
     connections_are_lost_before_and_after(&env).await;
     one_kind_of_request_is_refused(&env).await;
     a_process_is_killed_after_each_write(&env).await;

@@ -75,7 +75,7 @@ async fn dump(dump: Dump) -> (Report, BTreeMap<String, String>) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_dump_has_everything_of_one_cluster_and_no_secrets() {
-    let Some(env) = KubeEnv::builder().start_or_skip().await.unwrap() else { return };
+    let env = KubeEnv::builder().start().await.unwrap();
     let with_tab = SAMPLE.replace(
         "status:\n  phase: Running\n",
         "status:\n  phase: Running\n  message: \"\\tat main\\nexit\"\n",
@@ -161,7 +161,7 @@ async fn a_dump_has_everything_of_one_cluster_and_no_secrets() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_namespaces_of_users_show_only_their_outline() {
-    let Some(env) = KubeEnv::builder().start_or_skip().await.unwrap() else { return };
+    let env = KubeEnv::builder().start().await.unwrap();
     let application = include_str!("../data/application.yaml");
     sample::create(&env, &[SAMPLE, application].join("---\n")).await.unwrap();
     sample::create(&env, &application.replace("namespace: shop", "namespace: openshift-dns"))
@@ -192,7 +192,7 @@ async fn the_namespaces_of_users_show_only_their_outline() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn missing_parts_are_named() {
-    let Some(env) = KubeEnv::builder().start_or_skip().await.unwrap() else { return };
+    let env = KubeEnv::builder().start().await.unwrap();
     sample::create(&env, SAMPLE).await.unwrap();
     let gaps = |report: &Report| -> Vec<String> {
         report.gaps.iter().map(|gap| format!("{}: {}", gap.what, gap.why)).collect()
@@ -257,7 +257,7 @@ async fn missing_parts_are_named() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_status_that_exceeds_the_size_limit_is_named() {
-    let Some(env) = KubeEnv::builder().start_or_skip().await.unwrap() else { return };
+    let env = KubeEnv::builder().start().await.unwrap();
     sample::create(&env, SAMPLE).await.unwrap();
     let new = || Dump::new(with_logs(&env.client(), LOG), "clusters/prod");
     let (_, mut files) = dump(new()).await;

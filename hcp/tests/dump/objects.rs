@@ -40,7 +40,7 @@ struct Shop {
 }
 
 impl Shop {
-    async fn start(argument: &str, encryption: &str) -> Option<Self> {
+    async fn start(argument: &str, encryption: &str) -> Self {
         let dir = tempfile::tempdir().unwrap();
         let config = dir.path().join("encryption.yaml");
         fs::write(&config, encryption).unwrap();
@@ -49,7 +49,7 @@ impl Shop {
             .apiserver_arg(format!("--encryption-provider-config={}", config.display()))
             // No controller runs that would remove the finalizers of volumes.
             .apiserver_arg("--disable-admission-plugins=StorageObjectInUseProtection");
-        let env = builder.start_or_skip().await.unwrap()?;
+        let env = builder.start().await.unwrap();
         let shop = Self { env, store: BackupStore::directory(dir.path()).unwrap(), dir };
         for (objects, definition) in
             [(DEFINITIONS, "databases.example.com"), (SHOP, "widgets.example.com")]
@@ -59,7 +59,7 @@ impl Shop {
                 await_condition(Api::all(shop.env.client()), definition, is_crd_established());
             timeout(Duration::from_secs(120), Box::pin(served)).await.unwrap().unwrap();
         }
-        Some(shop)
+        shop
     }
 
     fn kubectl(&self, args: &str) -> Result<String, String> {
@@ -124,7 +124,7 @@ async fn a_backup_of_kubernetes_is_read() {
 async fn cbor_aesgcm_and_secretbox_are_read() {
     let encryption = ENCRYPTION.replacen("aescbc", "secretbox", 1).replacen("aescbc", "aesgcm", 1);
     let gate = "--feature-gates=CBORServingAndStorage=true";
-    let Some(shop) = Shop::start(gate, &encryption).await else { return };
+    let shop = Shop::start(gate, &encryption).await;
     shop.with_file("apply", "{apiVersion: example.com/v1, kind: Widget, metadata: {name: plain}}")
         .unwrap();
     let backup = shop.back_up().await;
@@ -154,7 +154,7 @@ async fn journeys(prefix: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_deleted_namespace_comes_back_from_the_revision_before() {
-    let Some(shop) = Shop::start("--etcd-prefix=/kubernetes.io", ENCRYPTION).await else { return };
+    let shop = Shop::start("--etcd-prefix=/kubernetes.io", ENCRYPTION).await;
     let etcd = shop.env.etcd();
     let client = hcp::etcd::Client::new(etcd.topology().clone(), etcd.client_options().unwrap());
     let recorder = Recorder::new(shop.store.clone(), "clusters/prod", client.unwrap());

@@ -26,7 +26,7 @@ macro_rules! assert_fails {
 
 #[tokio::test]
 async fn errors_of_the_api_server_are_classified() {
-    let Some(env) = KubeEnv::builder().start_or_skip().await.unwrap() else { return };
+    let env = KubeEnv::builder().start().await.unwrap();
     let directory = tempfile::tempdir().unwrap();
     let store = BackupStore::directory(directory.path()).unwrap();
     let guest = env.client_for("guest", &[]).unwrap();

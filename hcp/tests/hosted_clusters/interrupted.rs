@@ -23,7 +23,7 @@ async fn undo_and_resume(ctl: &Ctl, line: &str, step: &'static str, after_undo: 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn a_restore_is_undone_and_resumed() {
-    let Some(world) = World::new().boxed_local().await else { return };
+    let world = World::new().boxed_local().await;
     let ctl = world.ctl();
     let put =
         async |key| world.old.client("etcd-0").await.unwrap().put(key, "", None).await.unwrap();
@@ -62,7 +62,7 @@ async fn a_restore_is_undone_and_resumed() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn a_move_is_undone_and_resumed() {
-    let Some(world) = World::new().boxed_local().await else { return };
+    let world = World::new().boxed_local().await;
     let ctl = world.ctl();
     let test = async {
         world.is_ready().await;
@@ -78,7 +78,7 @@ async fn a_move_is_undone_and_resumed() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn a_recovery_is_undone_and_resumed() {
-    let Some(world) = World::new().boxed_local().await else { return };
+    let world = World::new().boxed_local().await;
     let _kubelet = world.new.hide_pods().await.unwrap();
     let ctl = Ctl::new(world.destination.env.kubeconfig());
     let test = async {

@@ -679,7 +679,7 @@ impl World {
 #[tokio::test(flavor = "multi_thread")]
 #[expect(deprecated, reason = "bundles are released")]
 async fn a_cluster_moves_while_a_client_writes_though_the_process_is_killed() {
-    let Some(world) = World::new().await else { return };
+    let world = World::new().await;
     let (source, destination) = (world.source.env.client(), world.destination.env.client());
     let directory = tempfile::tempdir().unwrap();
     let key = directory.path().join("key").display().to_string();
@@ -777,7 +777,7 @@ fn output_of(program: &str, arguments: &[&str]) -> String {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn a_move_is_undone_and_keeps_what_was_written_on_the_destination() {
-    let Some(world) = Box::pin(World::new()).await else { return };
+    let world = Box::pin(World::new()).await;
     let (source, destination) = (world.source.env.client(), world.destination.env.client());
     let undo = async || {
         let plan = world.undo_request().ready().await.unwrap();
@@ -907,7 +907,7 @@ oc delete ns ${HC_CLUSTER_NS} || true
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn the_documented_removal_destroys_every_other_cluster() {
-    let Some(side) = Box::pin(Side::start(&Arc::default())).await else { return };
+    let side = Box::pin(Side::start(&Arc::default())).await;
     side.env.create_namespace(NAMESPACE).await.unwrap();
     side.operator.create_cluster(&Specs::full(), &["workers"]).await.unwrap();
     side.create_neighbour().await;
@@ -923,7 +923,7 @@ async fn the_documented_removal_destroys_every_other_cluster() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn a_person_chooses_the_data_if_both_sides_have_served() {
-    let Some(world) = Box::pin(World::new()).await else { return };
+    let world = Box::pin(World::new()).await;
     let (source, destination) = (world.source.env.client(), world.destination.env.client());
     let plan = async || world.plan(&source, &destination).await.unwrap();
     let pause = async |side: &Side, until: Value| {
@@ -997,7 +997,7 @@ async fn a_person_chooses_the_data_if_both_sides_have_served() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
-    let Some(world) = Box::pin(World::new()).await else { return };
+    let world = Box::pin(World::new()).await;
     let (source, destination) = (world.source.env.client(), world.destination.env.client());
     let test = async {
         world.is_ready().await;
@@ -1108,7 +1108,7 @@ async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
-    let Some(world) = Box::pin(World::new()).await else { return };
+    let world = Box::pin(World::new()).await;
     let (source, destination) = (world.source.env.client(), world.destination.env.client());
     let test = async {
         world.is_ready().await;
@@ -1213,7 +1213,7 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn a_move_goes_on_if_the_cluster_is_deleted_or_the_way_back_is_abandoned() {
-    let Some(world) = Box::pin(World::new()).await else { return };
+    let world = Box::pin(World::new()).await;
     let (source, destination) = (world.source.env.client(), world.destination.env.client());
     let plan = async || world.plan(&source, &destination).await.unwrap();
     let test = async {
@@ -1288,7 +1288,7 @@ async fn a_move_goes_on_if_the_cluster_is_deleted_or_the_way_back_is_abandoned()
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn writes_of_an_api_server_without_a_pod_are_not_lost() {
-    let Some(world) = Box::pin(World::new()).await else { return };
+    let world = Box::pin(World::new()).await;
     let (source, destination) = (world.source.env.client(), world.destination.env.client());
     let plan = async || world.plan(&source, &destination).await.unwrap();
     let test = async {

@@ -93,7 +93,7 @@ pub(crate) async fn lose_source(world: &World) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_cluster_is_rebuilt_from_a_scheduled_backup_and_names_the_nodes_that_have_changed() {
-    let Some(world) = World::new().boxed_local().await else { return };
+    let world = World::new().boxed_local().await;
     let _kubelet = world.new.hide_pods().await.unwrap();
     let ctl = Ctl::new(world.destination.env.kubeconfig());
     let store = ctl.encrypted_store();
@@ -175,7 +175,7 @@ async fn a_cluster_is_rebuilt_from_a_scheduled_backup_and_names_the_nodes_that_h
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn the_last_backup_of_a_move_rebuilds_the_cluster_without_the_pause_of_the_move() {
-    let Some(world) = Box::pin(World::new()).await else { return };
+    let world = Box::pin(World::new()).await;
     let _kubelet = world.new.hide_pods().await.unwrap();
     let directory = tempfile::tempdir().unwrap();
     let store = reading(directory.path());

@@ -46,8 +46,8 @@ struct World {
 }
 
 impl World {
-    async fn new() -> Option<Self> {
-        let env = KubeEnv::builder().with_controller_manager().start_or_skip().await.unwrap()?;
+    async fn new() -> Self {
+        let env = KubeEnv::builder().with_controller_manager().start().await.unwrap();
         env.install_crds(&definitions()).await.unwrap();
         env.create_namespace("clusters").await.unwrap();
         let etcd = HostedEtcd::start(&env, "prod", 3).await.unwrap();
@@ -90,7 +90,7 @@ impl World {
         // The pods of etcd have a `localhost` of their own.
         config.endpoint = config.endpoint.map(|url| url.replace("localhost", "127.0.0.1"));
         let store = BackupStore::s3(&config).unwrap();
-        Some(Self { env, etcd, operator, s3, store })
+        Self { env, etcd, operator, s3, store }
     }
 
     async fn put(&self, key: &str) {
@@ -241,7 +241,7 @@ impl World {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_cluster_that_lost_two_members_gets_its_backup_back_though_the_process_is_killed() {
-    let Some(world) = World::new().await else { return };
+    let world = World::new().await;
     world.put("before").await;
     let backup = world.back_up().await;
     world.put("after").await;
@@ -281,7 +281,7 @@ async fn a_cluster_that_lost_two_members_gets_its_backup_back_though_the_process
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_restore_is_undone_and_the_members_have_their_old_data() {
-    let Some(world) = World::new().await else { return };
+    let world = World::new().await;
     world.put("before").await;
     world.back_up().await;
     world.put("after").await;
@@ -379,7 +379,7 @@ async fn a_restore_is_undone_and_the_members_have_their_old_data() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn a_restore_that_was_left_is_closed_if_the_cluster_has_gone_on() {
-    let Some(world) = Box::pin(World::new()).await else { return };
+    let world = Box::pin(World::new()).await;
     world.back_up().await;
     let client = world.env.client();
     let deployments = Api::<Deployment>::namespaced(client.clone(), NAMESPACE);
@@ -445,7 +445,7 @@ async fn a_restore_that_was_left_is_closed_if_the_cluster_has_gone_on() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn a_volume_that_is_lost_meanwhile_does_not_end_a_restore_or_its_undoing() {
-    let Some(world) = Box::pin(World::new()).await else { return };
+    let world = Box::pin(World::new()).await;
     world.put("before").await;
     world.back_up().await;
     world.put("after").await;
@@ -476,7 +476,7 @@ async fn a_volume_that_is_lost_meanwhile_does_not_end_a_restore_or_its_undoing()
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn a_restore_is_undone_though_a_member_was_broken_before() {
-    let Some(world) = Box::pin(World::new()).await else { return };
+    let world = Box::pin(World::new()).await;
     world.put("before").await;
     world.back_up().await;
     world.put("after").await;
@@ -528,7 +528,7 @@ async fn a_restore_is_undone_though_a_member_was_broken_before() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn a_wrong_template_of_etcd_is_refused_and_its_repair_reaches_all_pods() {
-    let Some(world) = Box::pin(World::new()).await else { return };
+    let world = Box::pin(World::new()).await;
     world.back_up().await;
     let client = world.env.client();
     let sets = Api::<StatefulSet>::namespaced(client.clone(), NAMESPACE);
@@ -569,7 +569,7 @@ async fn a_wrong_template_of_etcd_is_refused_and_its_repair_reaches_all_pods() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn the_right_backup_is_restored_once_though_others_meddle() {
-    let Some(world) = Box::pin(World::new()).await else { return };
+    let world = Box::pin(World::new()).await;
     let client = world.env.client();
     let etcd = Found::of_namespace(&client, NAMESPACE).await.unwrap().client().unwrap();
     let foreign = world.store.take("clusters/other", &etcd).await.unwrap();
@@ -631,7 +631,7 @@ async fn the_right_backup_is_restored_once_though_others_meddle() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn the_api_does_not_start_if_the_old_data_are_gone_nor_end_the_run_without_the_operator() {
-    let Some(world) = Box::pin(World::new()).await else { return };
+    let world = Box::pin(World::new()).await;
     world.put("before").await;
     world.back_up().await;
     world.use_flags().await;
@@ -715,7 +715,7 @@ async fn the_api_does_not_start_if_the_old_data_are_gone_nor_end_the_run_without
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn a_member_that_loses_its_data_after_a_restore_is_replaced() {
-    let Some(world) = Box::pin(World::new()).await else { return };
+    let world = Box::pin(World::new()).await;
     world.put("before").await;
     world.back_up().await;
     let client = world.env.client();

@@ -42,8 +42,7 @@ use self::http::{PATIENCE, get, shows};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn clusters_come_and_go_and_the_page_says_what_is_wrong() {
-    let env = KubeEnv::builder().with_controller_manager().start_or_skip().await.unwrap();
-    let Some(env) = env else { return };
+    let env = KubeEnv::builder().with_controller_manager().start().await.unwrap();
     env.install_crds(&definitions()).await.unwrap();
     env.create_namespace("clusters").await.unwrap();
     let etcd = HostedEtcd::start(&env, "prod", 3).await.unwrap();
@@ -150,8 +149,7 @@ async fn clusters_come_and_go_and_the_page_says_what_is_wrong() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_page_names_what_cannot_be_read_though_other_objects_change() {
-    let env = KubeEnv::builder().start_or_skip().await.unwrap();
-    let Some(env) = env else { return };
+    let env = KubeEnv::builder().start().await.unwrap();
     env.install_crds(&definitions()).await.unwrap();
     let (client, _) = faulty_client(&deployed(&env, &[]).await, |call| match &*call.path {
         _ if call.query.ends_with("limit=1") => Some(KubeFault::Before(Harm::Hang)),
@@ -187,8 +185,7 @@ async fn the_page_names_what_cannot_be_read_though_other_objects_change() {
 /// With a watch of its own, each controller would get the pools of all clusters.
 #[tokio::test(flavor = "multi_thread")]
 async fn all_clusters_share_one_watch_of_the_node_pools() {
-    let env = KubeEnv::builder().start_or_skip().await.unwrap();
-    let Some(env) = env else { return };
+    let env = KubeEnv::builder().start().await.unwrap();
     env.install_crds(&[crds(), PlayedNodes::definitions().unwrap()].concat()).await.unwrap();
     for name in ["clusters", "clusters-prod"] {
         env.create_namespace(name).await.unwrap();

@@ -14,7 +14,7 @@ const PROD: &str = "clusters/prod";
 pub(crate) struct World(TwoSides);
 
 impl World {
-    pub(crate) async fn new() -> Option<Self> {
+    pub(crate) async fn new() -> Self {
         TwoSides::new().await.map(Self)
     }
 

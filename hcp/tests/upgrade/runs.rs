@@ -86,10 +86,7 @@ async fn run(mut upgrader: Upgrader) -> Result<UpgradePlan, UpgradeError> {
 
 #[tokio::test]
 async fn runs_and_turns_continue_and_stop_for_backups_git_and_failures() {
-    let Some(env) = KubeEnv::builder().with_controller_manager().start_or_skip().await.unwrap()
-    else {
-        return;
-    };
+    let env = KubeEnv::builder().with_controller_manager().start().await.unwrap();
     let site = Site::new(&env).await;
     let journey = async {
         nothing_is_written_without_the_backup_or_the_graph(&site).await;

@@ -134,7 +134,7 @@ fn providers() -> Value {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn live_clusters_are_checked() {
-    let Some(env) = KubeEnv::builder().start_or_skip().await.unwrap() else { return };
+    let env = KubeEnv::builder().start().await.unwrap();
     let mut definitions = crds();
     definitions.extend([
         definition("tuned.openshift.io", "v1", "Profile"),

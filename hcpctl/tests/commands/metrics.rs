@@ -13,7 +13,7 @@ use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::TcpListener;
 use std::{fs, thread};
 
-use hcp_testkit::{HostedEtcd, KubeEnv, PrometheusProgram, leave_out};
+use hcp_testkit::{HostedEtcd, KubeEnv, PrometheusProgram};
 use serde_json::{Value, json};
 
 use self::proxy::Proxy;
@@ -97,21 +97,15 @@ fn every_line_of_a_query_log_is_accounted_for() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_set_is_derived_from_a_live_cluster_and_served() {
     let builder = KubeEnv::builder().with_controller_manager();
-    let Some(env) = builder.start_or_skip().await.unwrap() else { return };
-    let Ok(program) = PrometheusProgram::find(3).or_else(|_| PrometheusProgram::find(2)) else {
-        assert!(std::env::var_os("CI").is_none(), "there is no Prometheus: cargo xtask assets");
-        return leave_out("there is no Prometheus");
-    };
+    let env = builder.start().await.unwrap();
+    let program = PrometheusProgram::find(3).or_else(|_| PrometheusProgram::find(2)).unwrap();
     println!("Prometheus {}", program.version);
     Box::pin(derive_and_serve(&env, &program)).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_real_prometheus_closes_the_gate_for_alerts() {
-    let Ok(program) = PrometheusProgram::find(3).or_else(|_| PrometheusProgram::find(2)) else {
-        assert!(std::env::var_os("CI").is_none(), "there is no Prometheus: cargo xtask assets");
-        return leave_out("there is no Prometheus");
-    };
+    let program = PrometheusProgram::find(3).or_else(|_| PrometheusProgram::find(2)).unwrap();
     let rule = |name, wait| json!({ "alert": name, "expr": "vector(1)", "for": wait, "labels": { "severity": "critical" } });
     let rules = [rule("Down", "0s"), rule("Watchdog", "0s"), rule("Pending", "1h")];
     let file = tempfile::NamedTempFile::new().unwrap();

@@ -44,7 +44,7 @@ struct Watched {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn commands_work_on_a_real_api_server() {
-    let Some(env) = KubeEnv::builder().start_or_skip().await.unwrap() else { return };
+    let env = KubeEnv::builder().start().await.unwrap();
     let site = Site::new(&env).await;
     samples::start(&site);
     Box::pin(scale::to_zero_and_back(&site)).await;

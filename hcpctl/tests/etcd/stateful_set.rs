@@ -105,7 +105,7 @@ async fn volume_of(env: &KubeEnv, claim: &str) -> PersistentVolume {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_stateful_set_with_other_names_is_refused_repaired_and_accepted() {
     let builder = KubeEnv::builder().with_controller_manager();
-    let Some(env) = builder.start_or_skip().await.unwrap() else { return };
+    let env = builder.start().await.unwrap();
     let kubelet = hcp_testkit::HostedEtcd::start(&env, "prod", 1).await.unwrap();
     let run = |line: &str, code| {
         let mut command = hcpctl(&format!("etcd {line}"));

@@ -35,7 +35,7 @@ async fn a_self_signed_api_server_is_accepted_exactly_if_kubectl_accepts_it() {
         let alias = if case.name == cases[0].name { ",localhost" } else { "" };
         builder.apiserver_arg(format!("--tls-sni-cert-key={cert},{key}:{}{alias}", case.name))
     });
-    let Some(env) = builder.start_or_skip().await.unwrap() else { return };
+    let env = builder.start().await.unwrap();
     let file = dir.path().join("kubeconfig");
     let ask = |case: &SelfSigned, proxy: &str| {
         let mut config: Value = std::fs::read_to_string(env.kubeconfig()).unwrap().parse().unwrap();

@@ -55,7 +55,7 @@ async fn a_folder_in_a_bucket_is_a_store() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn seaweedfs_keeps_backups_with_and_without_object_lock() {
-    let Some(weed) = Weed::start_or_skip().await else { return };
+    let weed = Weed::start().await;
     let (directory, endpoint) = (tempfile::tempdir().unwrap(), weed.endpoint());
     let request = |path: &str, arguments: &[&str]| weed.request(path, arguments);
     request("locked", &["-XPUT", "-H", "x-amz-bucket-object-lock-enabled: true"]).unwrap();

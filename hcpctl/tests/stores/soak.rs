@@ -279,10 +279,10 @@ async fn judge(
 async fn each_fold_of_a_soak_equals_the_ledger_or_is_refused_within_a_fault() {
     let seconds = std::env::var_os("HCP_SOAK_SECONDS");
     let length = SECOND * seconds.map_or(1_800, |text| text.to_str().unwrap().parse().unwrap());
-    let Some(weed) = Weed::start_or_skip().await else { return };
+    let weed = Weed::start().await;
     // Its cache would outlast the restore.
     let env = KubeEnv::builder().etcd_members(3).apiserver_arg("--watch-cache=false");
-    let Some(env) = env.start_or_skip().await.unwrap() else { return };
+    let env = env.start().await.unwrap();
     let link = SlowLink::start(weed.port(), 2_000_000).await.unwrap();
     let (store, clock) = (open(link.port()).await, Arc::new(ShiftedClock::default()));
     let ledger = Mutex::new(Ledger::new(env.etcd()).await);

@@ -4,7 +4,7 @@ use std::net::TcpListener;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use hcp_testkit::{S3Server, eventually, leave_out};
+use hcp_testkit::{S3Server, eventually};
 use tempfile::TempDir;
 
 /// A server with the bucket `plain`. It ends when the value is dropped.
@@ -15,11 +15,8 @@ pub(super) struct Weed {
 }
 
 impl Weed {
-    pub(super) async fn start_or_skip() -> Option<Self> {
-        if Command::new("weed").arg("version").output().is_err() {
-            leave_out("it needs SeaweedFS's `weed` on PATH");
-            return None;
-        }
+    pub(super) async fn start() -> Self {
+        Command::new("weed").arg("version").output().expect("SeaweedFS's `weed` on PATH");
         let directory = tempfile::tempdir().unwrap();
         let free = [(); 8].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
         let ports = free.map(|listener| listener.local_addr().unwrap().port());
@@ -44,7 +41,7 @@ impl Weed {
         let weed = Self { server: weed.spawn().unwrap(), ports, _directory: directory };
         let created = async || weed.request("plain", &["-XPUT"]);
         eventually("a bucket", Duration::from_secs(120), created).await.unwrap();
-        Some(weed)
+        weed
     }
 
     pub(super) const fn port(&self) -> u16 {

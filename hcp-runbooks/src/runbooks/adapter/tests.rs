@@ -27,7 +27,7 @@ async fn effects_do_no_harm_on_a_real_server() {
     let env = KubeEnv::builder()
         .apiserver_arg("--feature-gates=MutatingAdmissionPolicy=true")
         .apiserver_arg(format!("--runtime-config={ADMISSION}=true"));
-    let Some(env) = env.start_or_skip().await.unwrap() else { return };
+    let env = env.start().await.unwrap();
     env.create_namespace("clusters").await.unwrap();
     env.create_namespace(NAMESPACE).await.unwrap();
     an_object_that_two_moves_need_belongs_to_none_of_them(&env).boxed_local().await;

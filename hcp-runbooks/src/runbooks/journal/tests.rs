@@ -43,7 +43,7 @@ fn a_record_of_another_version_is_refused_with_the_remedy() {
 
 #[tokio::test]
 async fn a_run_survives_lost_answers_slow_steps_and_a_suspension() {
-    let Some(env) = KubeEnv::builder().start_or_skip().await.unwrap() else { return };
+    let env = KubeEnv::builder().start().await.unwrap();
     for namespace in ["lost", "slow", "suspended"] {
         env.create_namespace(namespace).await.unwrap();
     }

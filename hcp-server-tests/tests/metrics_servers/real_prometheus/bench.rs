@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
-use std::io::Write as _;
 use std::time::Duration;
 
 use hcp_metrics::LabelCompat;
@@ -55,18 +54,8 @@ pub(crate) struct Bench {
     _proxy: JoinSet<()>,
 }
 
-/// Returns the program, or `None` after a warning that the test has not run. The warning does not use `eprintln!`, because its output
-/// is hidden if the test passes.
-pub(crate) fn program(major: u32) -> Option<PrometheusProgram> {
-    match PrometheusProgram::find(major) {
-        Ok(program) => Some(program),
-        Err(error) => {
-            let mut stderr = std::io::stderr();
-            writeln!(stderr, "warning: real_prometheus_{major} was NOT RUN: {error}")
-                .expect("stderr");
-            None
-        }
-    }
+pub(crate) fn program(major: u32) -> PrometheusProgram {
+    PrometheusProgram::find(major).expect("Prometheus, from `cargo xtask assets`")
 }
 
 impl Way {

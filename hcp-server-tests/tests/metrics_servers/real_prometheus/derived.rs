@@ -29,7 +29,7 @@ type Vector = BTreeMap<BTreeMap<String, String>, String>;
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "long: cargo xtask test --all"]
 async fn real_prometheus_3_answers_the_same_with_the_derived_set() {
-    let Some(program) = bench::program(3) else { return };
+    let program = bench::program(3);
     let own = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/data/usage");
     let folder = std::env::var_os("HCP_TEST_QUERIES").unwrap_or_else(|| own.into());
     let usage = Usage::read(&Input::read([folder]).unwrap()).unwrap();

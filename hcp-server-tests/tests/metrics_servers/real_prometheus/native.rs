@@ -42,7 +42,7 @@ const APART: &str = r"
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "long: cargo xtask test --all"]
 async fn real_prometheus_3_stores_the_same_native_histograms() {
-    let Some(program) = bench::program(3) else { return };
+    let program = bench::program(3);
     let own = Prometheus::start(&program, "").await.unwrap().own_metrics(PROTOBUF).await.unwrap();
     let now = now();
     let metrics = |later| {

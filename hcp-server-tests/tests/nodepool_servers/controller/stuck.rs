@@ -11,7 +11,7 @@ use super::*;
 #[tokio::test]
 #[ignore = "long: cargo xtask test --all"]
 async fn rollouts_go_on_or_say_why_not() -> Result {
-    let Some(env) = KubeEnv::builder().start_or_skip().await? else { return Ok(()) };
+    let env = KubeEnv::builder().start().await?;
     env.install_crds(&[crds(), PlayedNodes::definitions()?].concat()).await?;
     env.create_namespace("clusters").await?;
     for pool in ["evicting", "plain", "handed", "newer"] {

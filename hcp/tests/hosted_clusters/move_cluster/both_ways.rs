@@ -13,7 +13,7 @@ const START: &str = "start the control plane on the destination";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_undo_is_killed_abandoned_and_repeated_and_keeps_all_writes() {
-    let Some(world) = World::new().await else { return };
+    let world = World::new().await;
     let source = world.source.env.client();
     let destination = world.destination.env.client();
     let plan = async || world.plan(&source, &destination).await.unwrap();

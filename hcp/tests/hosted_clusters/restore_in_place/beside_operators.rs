@@ -17,7 +17,7 @@ use crate::two_sides::PATIENCE;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_broken_cluster_with_hidden_pods_is_restored_while_hypershift_repairs() {
-    let Some(world) = World::new().await else { return };
+    let world = World::new().await;
     let client = world.env.client();
     let _kubelet = world.etcd.hide_pods().await.unwrap();
     world.put("before").await;

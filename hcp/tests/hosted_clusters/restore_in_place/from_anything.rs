@@ -50,7 +50,7 @@ impl World {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_last_member_is_restored_with_the_writes_that_only_its_log_has() {
-    let Some(mut world) = World::new().boxed_local().await else { return };
+    let mut world = World::new().boxed_local().await;
     let _kubelet = world.etcd.hide_pods().await.unwrap();
     let ctl = Ctl::new(world.env.kubeconfig());
     world.store = ctl.encrypted_store();
@@ -117,7 +117,7 @@ async fn the_last_member_is_restored_with_the_writes_that_only_its_log_has() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn a_packed_copy_of_a_database_is_restored_though_its_transfer_breaks() {
-    let Some(mut world) = Box::pin(World::new()).await else { return };
+    let mut world = Box::pin(World::new()).await;
     let _kubelet = world.etcd.hide_pods().await.unwrap();
     let directory = tempfile::tempdir().unwrap();
     world.store = BackupStore::directory(directory.path().join("store")).unwrap();
@@ -175,7 +175,7 @@ async fn a_packed_copy_of_a_database_is_restored_though_its_transfer_breaks() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_restore_and_a_salvage_warn_of_a_newer_recording() {
     const WARNING: &str = "NEWER DATA are recorded";
-    let Some(world) = World::new().boxed_local().await else { return };
+    let world = World::new().boxed_local().await;
     let backup = world.back_up().await;
     let test = async {
         let plan = async || world.plan(&world.env.client()).await.unwrap().to_string();

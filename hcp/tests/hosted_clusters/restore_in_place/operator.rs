@@ -84,7 +84,7 @@ fn is_last_write(step: &str, visits: usize) -> impl FnMut(&KubeCall) -> bool + S
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_operator_restores_once_though_it_is_killed_in_each_step_and_after_the_last() {
-    let Some(world) = World::new().await else { return };
+    let world = World::new().await;
     world.env.install_crds(&[Restore::crd()]).await.unwrap();
     let directory = tempfile::tempdir().unwrap();
     let store = BackupStore::directory(directory.path()).unwrap().with_compression();

@@ -18,7 +18,7 @@ const UNPACK: &str = "unpack the backup beside the live data";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_data_arrive_before_the_stop_and_the_script_finishes_what_a_lost_pod_has_left() {
-    let Some(world) = World::new().await else { return };
+    let world = World::new().await;
     let client = world.env.client();
     let _kubelet = world.etcd.hide_pods().await.unwrap();
     world.put("before").await;

@@ -101,12 +101,7 @@ fn case(series: &[Value], alerts: &str) -> Value {
 
 #[test]
 fn one_cause_gives_one_alert_with_two_replicas() {
-    let promtool = match hcp_testkit::find_asset("promtool", |_| Ok(())) {
-        Err(_) if !hcp_testkit::is_full_run() => {
-            return hcp_testkit::leave_out("promtool is missing");
-        }
-        found => found.unwrap(),
-    };
+    let promtool = hcp_testkit::find_asset("promtool", |_| Ok(())).unwrap();
     let cases = CASES.iter().map(|(problems, alerts)| (problems.to_string(), alerts.to_string()));
     let cases = cases.chain(single_cases()).map(|(problems, alerts)| {
         case(&["x", "y"].map(|pod| series(pod, &problems)).concat(), &alerts)

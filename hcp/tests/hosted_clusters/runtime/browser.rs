@@ -50,7 +50,7 @@ fn upgrading(minutes: i64) -> impl Fn(&mut Value) {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn a_person_finds_the_failed_member_and_the_next_command() {
-    let Some(env) = Box::pin(sample::management()).await else { return };
+    let env = Box::pin(sample::management()).await;
     // Its start needs all cores, and would let probes time out.
     let browser = Browser::start().await;
     let prod = sample::cluster(&env, "prod", 3, upgrading(5)).await;

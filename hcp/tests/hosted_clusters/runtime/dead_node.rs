@@ -12,7 +12,7 @@ use super::webdriver::Browser;
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn a_dead_node_under_many_clusters_is_one_card() {
-    let Some(env) = Box::pin(sample::management()).await else { return };
+    let env = Box::pin(sample::management()).await;
     let silent = json!({
         "type": "Ready", "status": "Unknown", "reason": "NodeStatusUnknown",
         "message": "Kubelet stopped posting node status.", "lastTransitionTime": SystemClock.now(),

@@ -58,8 +58,7 @@ pub(super) fn mounted_config(env: &KubeEnv) -> Config {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn the_example_applies_and_the_role_of_the_base_only_reads() {
-    let start = async { KubeEnv::builder().start_or_skip().await.unwrap() };
-    let Some(env) = Box::pin(start).await else { return };
+    let env = KubeEnv::builder().start().await.unwrap();
     let definitions = ["ServiceMonitor", "PrometheusRule"].map(|kind| {
         let plural = format!("{}s", kind.to_lowercase());
         let schema = json!({ "openAPIV3Schema": { "type": "object", "x-kubernetes-preserve-unknown-fields": true } });
@@ -85,8 +84,7 @@ async fn the_example_applies_and_the_role_of_the_base_only_reads() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn the_limits_leave_only_our_leases_and_our_fields_of_volumes() {
-    let start = async { KubeEnv::builder().start_or_skip().await.unwrap() };
-    let Some(env) = Box::pin(start).await else { return };
+    let env = KubeEnv::builder().start().await.unwrap();
     deployed(&env, &["repairs", "pools", "limits", "backups", "drills"]).await;
     let create = |object: Value, user: &str| {
         let file = env.dir().join("object.json");
@@ -141,8 +139,7 @@ async fn the_limits_leave_only_our_leases_and_our_fields_of_volumes() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_role_for_repairs_can_check_the_place_of_a_new_member() {
-    let start = async { KubeEnv::builder().start_or_skip().await.unwrap() };
-    let Some(env) = Box::pin(start).await else { return };
+    let env = KubeEnv::builder().start().await.unwrap();
     deployed(&env, &["repairs"]).await;
     for request in ["get storageclasses", "list persistentvolumes", "list nodes"] {
         kubectl(&env, &format!("auth can-i {request} --as {ACCOUNT}"));

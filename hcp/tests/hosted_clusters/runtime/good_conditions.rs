@@ -10,7 +10,7 @@ use super::sample;
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn the_text_and_the_json_of_a_cluster_have_its_stuck_pool() {
-    let Some(env) = Box::pin(sample::management()).await else { return };
+    let env = Box::pin(sample::management()).await;
     let _etcd = sample::cluster(&env, "prod", 1, |object| {
         if object["metadata"]["name"] == "prod-workers" {
             object["spec"]["replicas"] = 12.into();
@@ -41,7 +41,7 @@ async fn the_text_and_the_json_of_a_cluster_have_its_stuck_pool() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn a_paused_cluster_without_api_servers_is_critical_and_a_missing_permission_is_named() {
-    let Some(env) = Box::pin(sample::management()).await else { return };
+    let env = Box::pin(sample::management()).await;
     let _etcd =
         sample::cluster(&env, "prod", 1, |object| object["spec"]["pausedUntil"] = "true".into())
             .await;

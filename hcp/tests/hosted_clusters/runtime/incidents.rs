@@ -27,7 +27,7 @@ const QUOTA: i64 = 32 << 20;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_full_etcd_an_ending_certificate_and_a_killed_pod_are_not_ok() {
-    let Some(env) = Box::pin(sample::management()).await else { return };
+    let env = Box::pin(sample::management()).await;
     let etcd = sample::cluster(&env, "prod", 1, |_| ()).await;
     set_quota(&env, &etcd).await;
     let base = deployed(&env, &[]).await;

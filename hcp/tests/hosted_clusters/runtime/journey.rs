@@ -19,7 +19,7 @@ use super::sample;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_base_sees_a_destroyed_member_and_makes_no_write() {
-    let Some(env) = sample::management().await else { return };
+    let env = sample::management().await;
     let etcd = sample::cluster(&env, "prod", 3, |_| ()).await;
     let (client, writes) = faulty_client(&deployed(&env, &[]).await, |call| {
         call.write.map(|_| KubeFault::Before(Harm::Status(403)))
@@ -54,7 +54,7 @@ async fn the_base_sees_a_destroyed_member_and_makes_no_write() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn a_label_turns_advice_into_a_repair_and_both_replicas_show_the_actions() {
-    let Some(env) = Box::pin(sample::management()).await else { return };
+    let env = Box::pin(sample::management()).await;
     let etcd = sample::cluster(&env, "prod", 3, |_| ()).await;
     let client = deployed(&env, &["repairs", "backups", "limits"]).await;
     let (directory, selector) =
@@ -111,7 +111,7 @@ async fn a_label_turns_advice_into_a_repair_and_both_replicas_show_the_actions()
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn a_frozen_api_server_is_one_problem_and_blocks_no_healthy_cluster() {
-    let Some(env) = Box::pin(sample::management()).await else { return };
+    let env = Box::pin(sample::management()).await;
     let _etcd = sample::cluster(&env, "prod", 1, |_| ()).await;
     let is_frozen = Arc::new(AtomicBool::new(false));
     let switch = Arc::clone(&is_frozen);
@@ -146,7 +146,7 @@ async fn a_frozen_api_server_is_one_problem_and_blocks_no_healthy_cluster() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn the_role_for_whole_backups_is_enough() {
-    let Some(world) = Box::pin(crate::two_sides::World::new()).await else { return };
+    let world = Box::pin(crate::two_sides::World::new()).await;
     let client = deployed(&world.source.env, &["backups", "whole-backups"]).await;
     let directory = tempfile::tempdir().unwrap();
     let identity: hcp::etcd::backup::Identities =
@@ -170,7 +170,7 @@ async fn the_role_for_whole_backups_is_enough() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn expired_backups_and_kept_volumes_give_events() {
-    let Some(env) = Box::pin(sample::management()).await else { return };
+    let env = Box::pin(sample::management()).await;
     let _etcd = sample::cluster(&env, "prod", 1, |_| ()).await;
     let directory = tempfile::tempdir().unwrap();
     let orphan = json!({
@@ -206,7 +206,7 @@ async fn expired_backups_and_kept_volumes_give_events() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_page_has_the_recovery_point_of_a_recorded_cluster() {
-    let Some(env) = Box::pin(sample::management()).await else { return };
+    let env = Box::pin(sample::management()).await;
     let etcd = sample::cluster(&env, "prod", 1, |_| ()).await;
     let directory = tempfile::tempdir().unwrap();
     let config = json!({

@@ -118,7 +118,7 @@ fn peak_mib() -> u64 {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn gigabytes_of_nodes_and_secrets_stop_no_backup() {
-    let Some(world) = Box::pin(World::new()).await else { return };
+    let world = Box::pin(World::new()).await;
     let env = &world.source.env;
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     create_tenant(&world, &listener).await;
@@ -185,7 +185,7 @@ async fn gigabytes_of_nodes_and_secrets_stop_no_backup() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn the_control_plane_of_a_neighbour_with_the_same_namespace_is_left_alone() {
-    let Some(world) = Box::pin(World::new()).await else { return };
+    let world = Box::pin(World::new()).await;
     let (env, directory) = (&world.source.env, tempfile::tempdir().unwrap());
     let (client, store) = (env.client(), BackupStore::directory(&directory).unwrap());
     let (name, access) = ("clusters/prod".parse().unwrap(), hcp::etcd::kube::Access::Auto);

@@ -23,7 +23,7 @@ fn has(status: &ClusterStatus, reason: Reason) -> bool {
 #[tokio::test]
 #[ignore = "long: cargo xtask test --all"]
 async fn a_starved_probe_blames_no_member_and_a_health_check_notices_a_restart() {
-    let Some(env) = Box::pin(sample::management()).await else { return };
+    let env = Box::pin(sample::management()).await;
     let etcd = sample::cluster(&env, "prod", 1, |_| ()).await;
     let found =
         HostedEtcd::of_namespace(&deployed(&env, &[]).await, "clusters-prod").await.unwrap();
@@ -57,7 +57,7 @@ async fn a_starved_probe_blames_no_member_and_a_health_check_notices_a_restart()
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn without_the_addresses_of_its_pods_a_cluster_is_neither_down_nor_healthy() {
-    let Some(env) = Box::pin(sample::management()).await else { return };
+    let env = Box::pin(sample::management()).await;
     let etcd = sample::cluster(&env, "prod", 3, |_| ()).await;
     let is_blind = Arc::new(AtomicBool::new(false));
     let switch = Arc::clone(&is_blind);

@@ -53,8 +53,7 @@ pub(super) async fn offer_as_hosted(env: &KubeEnv) -> BoxFuture<'static, ()> {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn a_private_cluster_is_rolled_out_under_the_role_for_pools() {
-    let start = async { KubeEnv::builder().start_or_skip().await.unwrap() };
-    let Some(env) = Box::pin(start).await else { return };
+    let env = KubeEnv::builder().start().await.unwrap();
     env.install_crds(&[crds(), PlayedNodes::definitions().unwrap()].concat()).await.unwrap();
     for name in ["clusters", "clusters-prod"] {
         env.create_namespace(name).await.unwrap();

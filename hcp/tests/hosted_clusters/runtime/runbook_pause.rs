@@ -14,7 +14,7 @@ use super::sample;
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn backups_stop_for_a_runbook_and_go_on_after_it() {
-    let Some(env) = Box::pin(sample::management()).await else { return };
+    let env = Box::pin(sample::management()).await;
     let _etcd = sample::cluster(&env, "prod", 1, |_| ()).await;
     let directory = tempfile::tempdir().unwrap();
     let store = BackupStore::directory(directory.path()).unwrap();

@@ -12,12 +12,12 @@ use super::deploy::kubectl;
 const SAMPLE: &str = include_str!("../../../../examples/data/preflight.yaml");
 
 /// Starts a management cluster whose HyperShift operator reports a ready pod.
-pub(super) async fn management() -> Option<KubeEnv> {
+pub(super) async fn management() -> KubeEnv {
     management_from(KubeEnv::builder()).await
 }
 
-pub(super) async fn management_from(builder: KubeEnvBuilder) -> Option<KubeEnv> {
-    let env = builder.with_controller_manager().start_or_skip().await.unwrap()?;
+pub(super) async fn management_from(builder: KubeEnvBuilder) -> KubeEnv {
+    let env = builder.with_controller_manager().start().await.unwrap();
     env.install_crds(&definitions()).await.unwrap();
     for name in ["clusters", "hypershift"] {
         env.create_namespace(name).await.unwrap();
@@ -28,7 +28,7 @@ pub(super) async fn management_from(builder: KubeEnvBuilder) -> Option<KubeEnv> 
     let pod = hcp_testkit::eventually("its pod", super::http::PATIENCE, pod).await.unwrap();
     let ready = json!({ "status": { "conditions": [{ "type": "Ready", "status": "True" }] } });
     kubectl(&env, &format!("-n hypershift patch {pod} --subresource=status -p {ready}"));
-    Some(env)
+    env
 }
 
 /// Creates `clusters/NAME` with the pools `NAME-workers` and `NAME-metal`. `change` gets each object before.

@@ -19,7 +19,7 @@ use crate::ctl::Ctl;
 #[tokio::test(flavor = "multi_thread")]
 async fn faults_that_no_condition_shows_are_named_and_can_be_accepted() {
     let builder = KubeEnv::builder().apiserver_arg("--enable-priority-and-fairness=true");
-    let Some(env) = Box::pin(sample::management_from(builder)).await else { return };
+    let env = Box::pin(sample::management_from(builder)).await;
     for namespace in ["clusters-prod", "openshift-ingress"] {
         env.create_namespace(namespace).await.unwrap();
     }

@@ -76,7 +76,7 @@ fn rows() -> Vec<Row> {
 #[tokio::test]
 async fn our_drain_ends_when_that_of_kubectl_does() -> Result {
     let builder = KubeEnv::builder().with_controller_manager();
-    let Some(env) = builder.start_or_skip().await? else { return Ok(()) };
+    let env = builder.start().await?;
     let _webhook = webhook::start(&env).await?;
     let compare = async |row: Row| {
         let kubectl = Site::create(&env, &row, "kubectl").await?.kubectl(&env, &row).await?;
