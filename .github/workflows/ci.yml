@@ -1,4 +1,4 @@
-# Each job calls a command that a person can run, too. See "Hosted workflow" in CONTRIBUTING.md.
+# Each job calls a command that a person can run, too. See "Hosted workflow" in hcp-testkit/RUNS.md.
 name: CI
 
 on:

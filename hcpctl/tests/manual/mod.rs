@@ -1,4 +1,4 @@
-//! Tests the manual. `CONTRIBUTING.md` says how a page marks the commands that run.
+//! Tests the manual. `hcp-testkit/PAGES.md` says how a page marks the commands that run.
 
 mod examples;
 mod names;
