@@ -38,7 +38,7 @@ async fn main() -> Result {
     let programs = cluster.assets().etcdutl.parent().ok_or("etcdutl has no directory")?;
     let store = BackupStore::directory(cluster.dir().join("store"))?.with_programs(programs);
     let endpoints = cluster.topology().members().iter().map(|member| member.client_url.to_string());
-    let protector = Protector::new(store.clone(), NAME, endpoints, cluster.client_options()?)
+    let protector = Protector::new(store.clone(), NAME, endpoints, cluster.patient_options()?)
         .with_recording(Duration::from_secs(1), Duration::from_secs(60 * 60))
         .with_drills(None);
     let state = protector.subscribe();
@@ -91,7 +91,7 @@ fn heading(text: &str) {
 }
 
 fn connect(cluster: &EtcdCluster) -> Result<Client> {
-    Ok(Client::new(cluster.topology().clone(), cluster.client_options()?)?)
+    Ok(Client::new(cluster.topology().clone(), cluster.patient_options()?)?)
 }
 
 /// Wipes a follower and replaces it. Returns the writes that were acknowledged meanwhile.

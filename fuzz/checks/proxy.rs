@@ -120,6 +120,7 @@ impl Choices {
             .with_on_malformed(on_malformed)
             .with_honor_labels(self.has(5));
         let mut limits = Limits::default();
+        limits.timeout = std::time::Duration::from_secs(60 * 60);
         if self.has(7) {
             (limits.decompressed_bytes, limits.kept_bytes) = (1 << 10, 256);
             (limits.samples, limits.line_bytes) = (16, 64);

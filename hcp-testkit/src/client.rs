@@ -63,6 +63,15 @@ impl EtcdCluster {
         Ok(options.with_tls(tls))
     }
 
+    /// Like [`Self::client_options`], but a member has a minute for each answer. Use these options unless a test
+    /// waits for a timeout: on a busy machine, a healthy member can exceed the default.
+    ///
+    /// # Errors
+    /// [`TestkitError`] if the certificate files cannot be used.
+    pub fn patient_options(&self) -> Result<ClientOptions, TestkitError> {
+        Ok(self.client_options()?.with_timeout(Duration::from_secs(60)))
+    }
+
     /// Waits until every member answers a linearizable read.
     ///
     /// # Errors

@@ -223,6 +223,10 @@ mod tests {
 
     impl World {
         async fn start() -> Self {
+            Self::with_timeout(PATIENCE).await
+        }
+
+        async fn with_timeout(timeout: Duration) -> Self {
             let cluster = EtcdCluster::builder().start().await.unwrap();
             let members = cluster.topology().members().iter().map(|member| {
                 let (client, peer) = (&member.client_url, &member.peer_url);
@@ -231,7 +235,7 @@ mod tests {
             });
             let files = cluster.client_tls().unwrap();
             let tls = Tls::from_files(&files.ca, &files.cert, &files.key).unwrap();
-            let options = ClientOptions::default().with_tls(tls);
+            let options = ClientOptions::default().with_tls(tls).with_timeout(timeout);
             let client = Client::new(Topology::new(members).unwrap(), options).unwrap();
             let observed = client.observe(Depth::Status).await;
             let id = observed.members[0].status.as_ref().unwrap().cluster_id;
@@ -276,7 +280,7 @@ mod tests {
     #[tokio::test]
     #[ignore = "needs etcd: cargo xtask test"]
     async fn a_long_call_ends_if_its_member_hangs() {
-        let world = World::start().await;
+        let world = World::with_timeout(PATIENCE / 12).await;
         let via = session_in(&world.client.inner, "HashKV", world.name(1), world.id).await.unwrap();
         world.cluster.stop(1).unwrap();
         let hash = async |client: &EtcdClient| client.maintenance_client().hash_kv(0).await;

@@ -55,7 +55,7 @@ fn states(diagnosis: &Diagnosis) -> Vec<&'static str> {
 #[tokio::test]
 async fn one_endpoint_leads_to_a_diagnosis_and_a_backup() {
     let cluster = EtcdCluster::builder().start().await.unwrap();
-    let options = cluster.client_options().unwrap();
+    let options = cluster.patient_options().unwrap();
     let store = BackupStore::directory(cluster.dir().join("backups")).unwrap();
     let first = [address(&cluster, 0)];
     let (client, _) = wait_for(&first, &options, ClusterState::Healthy).await;

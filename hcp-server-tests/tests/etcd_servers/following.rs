@@ -11,7 +11,7 @@ use tokio_util::sync::CancellationToken;
 async fn a_monitor_misses_a_removed_member_until_it_is_replaced_or_accepted() {
     let cluster = EtcdCluster::builder().start().await.unwrap();
     let endpoint = cluster.declared(0).client_url.to_string();
-    let client = Client::discover([endpoint], cluster.client_options().unwrap()).await.unwrap();
+    let client = Client::discover([endpoint], cluster.patient_options().unwrap()).await.unwrap();
     let mut pace = MonitorConfig::default();
     pace.interval = Duration::from_millis(200);
     let monitor = Monitor::new(client.with_name("main")).with_config(pace);

@@ -14,7 +14,7 @@ const PATIENCE: Duration = Duration::from_secs(120);
 async fn start(members: usize) -> (EtcdCluster, Client, PerformanceWindow) {
     let cluster = EtcdCluster::builder().members(members).start().await.unwrap();
     let client =
-        Client::new(cluster.topology().clone(), cluster.client_options().unwrap()).unwrap();
+        Client::new(cluster.topology().clone(), cluster.patient_options().unwrap()).unwrap();
     let mut window = PerformanceWindow::default();
     assert!(!window.observe(&client.observe(Depth::Followers).await).has_warning());
     (cluster, client, window)

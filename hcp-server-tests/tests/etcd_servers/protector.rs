@@ -23,7 +23,7 @@ async fn readiness_and_series_end_with_the_protector() {
     for is_dropped in [false, true] {
         let endpoint = cluster.declared(0).client_url.to_string();
         let protector =
-            Protector::new(store.clone(), "main", [endpoint], cluster.client_options().unwrap())
+            Protector::new(store.clone(), "main", [endpoint], cluster.patient_options().unwrap())
                 .with_drills(None)
                 .with_metrics(&metrics);
         let mut state = protector.subscribe();
@@ -60,7 +60,7 @@ async fn a_store_that_forbids_deletions_is_a_problem_and_ends_nothing() {
     let endpoint = cluster.declared(0).client_url.to_string();
     let only_last = r#"{"last": 1, "hourly": 0, "daily": 0, "weekly": 0, "monthly": 0}"#;
     let protector =
-        Protector::new(store.clone(), "main", [endpoint], cluster.client_options().unwrap())
+        Protector::new(store.clone(), "main", [endpoint], cluster.patient_options().unwrap())
             .with_retention(serde_json::from_str(only_last).unwrap())
             .with_recording(Duration::from_millis(200), Duration::ZERO)
             .with_drills(None);

@@ -86,7 +86,7 @@ impl Shop {
     async fn back_up(&self) -> Backup {
         let etcd = self.env.etcd();
         let client =
-            hcp::etcd::Client::new(etcd.topology().clone(), etcd.client_options().unwrap());
+            hcp::etcd::Client::new(etcd.topology().clone(), etcd.patient_options().unwrap());
         Box::pin(self.store.take("clusters/prod", &client.unwrap())).await.unwrap()
     }
 
@@ -156,7 +156,7 @@ async fn journeys(prefix: &str) {
 async fn a_deleted_namespace_comes_back_from_the_revision_before() {
     let shop = Shop::start("--etcd-prefix=/kubernetes.io", ENCRYPTION).await;
     let etcd = shop.env.etcd();
-    let client = hcp::etcd::Client::new(etcd.topology().clone(), etcd.client_options().unwrap());
+    let client = hcp::etcd::Client::new(etcd.topology().clone(), etcd.patient_options().unwrap());
     let recorder = Recorder::new(shop.store.clone(), "clusters/prod", client.unwrap());
     let recorder = recorder.with_period(Duration::from_millis(200));
     let mut state = recorder.subscribe();

@@ -83,7 +83,7 @@ async fn each_part_of_a_backup_goes_over_a_slow_link_once() {
         etcd.put([key + 1], vec![key; 1_000_000], None).await.unwrap();
     }
     let client =
-        hcp::etcd::Client::new(cluster.topology().clone(), cluster.client_options().unwrap());
+        hcp::etcd::Client::new(cluster.topology().clone(), cluster.patient_options().unwrap());
     let server = S3Server::start().await.unwrap();
     let (link, config) = server.behind_link(1_000_000).await.unwrap();
     let backup = BackupStore::s3(&config).unwrap().take("a/b", &client.unwrap()).await.unwrap();

@@ -1,7 +1,7 @@
 //! Targets whose answers break off. A scraper must never mistake an incomplete exposition for a complete one.
 
 use hcp_metrics::exposition::{FilterOptions, Format, OnMalformed, filter};
-use hcp_metrics::proxy::{Endpoint, ProxyConfig, ProxyMetrics, ProxyService, Target};
+use hcp_metrics::proxy::{Endpoint, ProxyMetrics, ProxyService, Target};
 use http::StatusCode;
 use http_body_util::BodyExt;
 use proptest::collection::vec;
@@ -100,7 +100,7 @@ async fn malformed_lines_can_be_skipped_and_are_counted() {
     let target = Fake::with_text("a 1\nb{ 2\nc 3\n").await;
     let endpoint =
         Endpoint::new([target.target()], no_rules()).with_on_malformed(OnMalformed::Skip);
-    let proxy = Proxy::start(ProxyConfig::default().with_endpoint("c", endpoint)).await;
+    let proxy = Proxy::start(patient_config().with_endpoint("c", endpoint)).await;
     assert_eq!(scrape(&proxy, &[]).await.good(), "a 1\nc 3\n");
     assert_eq!(proxy.metric("hcp_metrics_proxy_malformed_lines_total{component=\"c\"}"), 1);
 }
@@ -132,7 +132,7 @@ fn scraped(reply: Vec<u8>, on_malformed: OnMalformed) -> Option<Vec<u8>> {
         Target::new(&format!("http://{name}/metrics")).expect("a URL").with_label("pod", name)
     });
     let endpoint = Endpoint::new(targets, dropping("dropped")).with_on_malformed(on_malformed);
-    let config = ProxyConfig::default().with_endpoint("c", endpoint).with_dialer(in_memory(reply));
+    let config = patient_config().with_endpoint("c", endpoint).with_dialer(in_memory(reply));
     let mut service = ProxyService::new(config, ProxyMetrics::default()).expect("right");
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     runtime.expect("a runtime").block_on(async {

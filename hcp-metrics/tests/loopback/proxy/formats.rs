@@ -1,7 +1,7 @@
 //! The formats that the proxy requests from targets, and the content type that it returns.
 
 use hcp_metrics::exposition::Format;
-use hcp_metrics::proxy::{Dialer, Endpoint, ProxyConfig};
+use hcp_metrics::proxy::{Dialer, Endpoint};
 
 use crate::proxy::harness::*;
 
@@ -67,7 +67,7 @@ async fn openmetrics_of_two_targets_ends_once() {
     let one = Fake::start(bilingual("a 1\n", "# TYPE a gauge\na 1\n# EOF\n")).await;
     let two = Fake::start(bilingual("a 2\n", "# TYPE a gauge\na 2\n# EOF\n")).await;
     let targets = [one.target().with_label("pod", "1"), two.target().with_label("pod", "2")];
-    let config = ProxyConfig::default()
+    let config = patient_config()
         .with_endpoint("c", Endpoint::new(targets, no_rules()))
         .with_failure_series(hcp_metrics::proxy::FailureSeries::Off);
     let proxy = Proxy::start(config).await;
@@ -82,7 +82,7 @@ async fn if_one_target_has_only_text_all_are_asked_for_text() {
         Fake::start(bilingual("# TYPE a gauge\na 1\n", "# TYPE a gauge\na 1.0\n# EOF\n")).await;
     let two = Fake::with_text("# TYPE a gauge\na 2\n").await;
     let targets = [one.target().with_label("pod", "1"), two.target().with_label("pod", "2")];
-    let config = ProxyConfig::default()
+    let config = patient_config()
         .with_endpoint("c", Endpoint::new(targets, no_rules()))
         .with_failure_series(hcp_metrics::proxy::FailureSeries::Off);
     let proxy = Proxy::start(config).await;
@@ -101,8 +101,7 @@ async fn a_target_that_insists_on_openmetrics_is_missing() {
         two.target().with_name("two").with_label("pod", "2"),
     ];
     let proxy =
-        Proxy::start(ProxyConfig::default().with_endpoint("c", Endpoint::new(targets, no_rules())))
-            .await;
+        Proxy::start(patient_config().with_endpoint("c", Endpoint::new(targets, no_rules()))).await;
     let answer = scrape(&proxy, &[("accept", PROMETHEUS)]).await;
     assert!(answer.good().ends_with("a{pod=\"2\"} 2\n"), "{answer:?}");
     let series =
@@ -120,7 +119,7 @@ async fn other_content_types_are_refused() {
         assert_eq!(proxy.failures(), ["format"]);
 
         let fallback = Endpoint::new([target.target()], no_rules()).with_fallback(Format::Text);
-        proxy.service.set_config(ProxyConfig::default().with_endpoint("c", fallback)).unwrap();
+        proxy.service.set_config(patient_config().with_endpoint("c", fallback)).unwrap();
         assert_eq!(scrape(&proxy, &[]).await.good(), "a 1\n");
     }
 }
@@ -145,8 +144,7 @@ async fn only_a_local_target_is_asked_for_no_compression_by_default() {
         (plain().with_compression(false), tunnel(), "identity"),
     ] {
         let proxy =
-            Proxy::start(ProxyConfig::default().with_endpoint("c", endpoint).with_dialer(dialer))
-                .await;
+            Proxy::start(patient_config().with_endpoint("c", endpoint).with_dialer(dialer)).await;
         assert_eq!(scrape(&proxy, &[]).await.good(), "a 1\n");
         assert_eq!(target.header("accept-encoding").as_deref(), Some(expected));
     }

@@ -10,12 +10,10 @@ use tower_service::Service;
 
 use crate::proxy::harness::*;
 
-const LONG: Duration = Duration::from_secs(600);
-
 /// Starts a proxy for a target that repeats `piece` for ever, and always has data to read.
 async fn endless(encoding: &'static str, piece: Vec<u8>, timeout: Duration) -> Proxy {
     let head = Reply::new(TEXT, Vec::new()).encoded(encoding).head("connection: close\r\n");
-    let mut limits = Limits::default();
+    let mut limits = patient_limits();
     (limits.timeout, limits.decompressed_bytes, limits.samples) = (timeout, u64::MAX, 9);
     let target = Target::new("http://endless/metrics").expect("a URL");
     let config = endpoint(target, dropping("dropped")).with_limits(limits);
@@ -77,10 +75,10 @@ async fn names_without_samples_count_as_memory() {
     let bytes = text.len();
     let fake = Fake::with_text(text).await;
     let targets = ["1", "2"].map(|pod| fake.target().with_name(pod).with_label("pod", pod));
-    let config = ProxyConfig::default().with_endpoint("c", Endpoint::new(targets, no_rules()));
+    let config = patient_config().with_endpoint("c", Endpoint::new(targets, no_rules()));
     for (allowed, failures) in [(3 * bytes, vec!["limit_kept_bytes"; 2]), (64 * bytes, vec![])] {
-        let mut limits = Limits::default();
-        (limits.timeout, limits.kept_bytes) = (LONG, allowed);
+        let mut limits = patient_limits();
+        limits.kept_bytes = allowed;
         let proxy = Proxy::start(config.clone().with_limits(limits)).await;
         let answer = scrape(&proxy, &[]).await;
         assert_eq!(proxy.failures(), failures, "{}", answer.status);
@@ -131,9 +129,10 @@ async fn a_target_that_sends_too_much_fails_alone() {
         let (evil, good) = (Fake::with_text(text).await, Fake::with_text("ok 1\n").await);
         let targets = [(&evil, "evil"), (&good, "good")]
             .map(|(fake, pod)| fake.target().with_name(pod).with_label("pod", pod));
-        let mut limits = Limits::default();
-        (limits.timeout, limits.samples, limits.kept_bytes) = (LONG, 10, 20_000);
-        let config = ProxyConfig::default().with_endpoint("c", Endpoint::new(targets, no_rules()));
+        let mut limits = patient_limits();
+        limits.samples = 10;
+        limits.kept_bytes = 20_000;
+        let config = patient_config().with_endpoint("c", Endpoint::new(targets, no_rules()));
         let proxy = Proxy::start(config.with_limits(limits)).await;
         assert_eq!(scrape(&proxy, &[]).await.status, status);
         let labels = format!("component=\"c\",target=\"evil\",kind=\"limit_{kind}\"");

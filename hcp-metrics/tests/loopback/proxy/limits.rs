@@ -1,7 +1,6 @@
 //! The limits of a scrape.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use hcp_metrics::proxy::{Endpoint, Limits, ProxyConfig};
 use tokio::sync::Semaphore;
@@ -12,9 +11,9 @@ fn limited(fake: &Fake, limits: Limits) -> ProxyConfig {
     endpoint(fake.target(), dropping("dropped.*")).with_limits(limits)
 }
 
-/// Returns the default limits after a change.
+/// Returns the limits of [`patient_limits`] after a change.
 fn with(change: impl FnOnce(&mut Limits)) -> Limits {
-    let mut limits = Limits::default();
+    let mut limits = patient_limits();
     change(&mut limits);
     limits
 }
@@ -74,7 +73,7 @@ async fn several_targets_share_one_limit_of_samples_and_of_memory() {
         (with(|it| it.kept_bytes = filtered), None),
         (with(|it| it.kept_bytes = filtered - 1), Some(("kept_bytes", 2))),
     ] {
-        let config = ProxyConfig::default().with_endpoint("c", endpoint.clone());
+        let config = patient_config().with_endpoint("c", endpoint.clone());
         let proxy = Proxy::start(config.with_limits(limits)).await;
         let answer = scrape(&proxy, &[]).await;
         match refused {
@@ -120,10 +119,18 @@ async fn one_scrape_too_many_is_refused_until_another_ends() {
 #[tokio::test]
 async fn the_scrapers_own_timeout_shortens_the_scrape_and_is_passed_on() {
     let target = Fake::start(|_| vec![Step::Hang]).await;
-    let limits = with(|it| it.timeout = Duration::from_secs(600));
-    let proxy = Proxy::start(limited(&target, limits)).await;
+    let proxy = Proxy::start(limited(&target, patient_limits())).await;
     let header = "x-prometheus-scrape-timeout-seconds";
-    let answer = scrape(&proxy, &[(header, "0.1")]).await;
+    let headers = [(header, "0.1")];
+    // Paused time stands still while a task is busy, so the request arrives before the timeout.
+    tokio::time::pause();
+    let arrival = async {
+        while target.requests().is_empty() {
+            tokio::task::yield_now().await;
+        }
+        tokio::time::resume();
+    };
+    let (answer, ()) = tokio::join!(scrape(&proxy, &headers), arrival);
     answer.bad();
     assert_eq!(proxy.failures(), ["timeout"]);
     let passed: f64 = target.header(header).unwrap().parse().unwrap();
@@ -141,7 +148,7 @@ async fn a_scraper_that_goes_away_gives_its_place_back() {
         vec![Step::Send(begin.to_vec()), Step::Hang]
     });
     let target = target.await;
-    let mut proxy = Proxy::start(limited(&target, Limits::default())).await;
+    let mut proxy = Proxy::start(limited(&target, patient_limits())).await;
     let mut scraper = Scraper::send(proxy.address, ask("/metrics/c", &[])).await;
     scraper.piece().await.unwrap().unwrap();
     drop(scraper);

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use hcp_metrics::proxy::{Endpoint, FailureSeries, Limits, ProxyConfig, Target};
+use hcp_metrics::proxy::{Endpoint, FailureSeries, ProxyConfig, Target};
 use http::StatusCode;
 use tokio::net::TcpListener;
 
@@ -18,7 +18,7 @@ fn endpoint_of(targets: impl IntoIterator<Item = Target>) -> Endpoint {
 }
 
 fn quiet(endpoint: Endpoint) -> ProxyConfig {
-    ProxyConfig::default().with_endpoint("c", endpoint).with_failure_series(FailureSeries::Off)
+    patient_config().with_endpoint("c", endpoint).with_failure_series(FailureSeries::Off)
 }
 
 /// Returns a target at a port on which no server listens.
@@ -71,8 +71,7 @@ async fn of_equal_series_the_first_is_kept_and_the_other_is_counted() {
 #[tokio::test]
 async fn a_dead_target_is_missing_and_the_answer_says_so() {
     let good = Fake::with_text("a 1\n").await;
-    let config =
-        ProxyConfig::default().with_endpoint("c", endpoint_of([dead().await, good.target()]));
+    let config = patient_config().with_endpoint("c", endpoint_of([dead().await, good.target()]));
     let proxy = Proxy::start(config.clone()).await;
     for failures in 1..=2 {
         assert_eq!(
@@ -107,9 +106,7 @@ async fn a_slow_target_costs_its_own_timeout_and_not_the_scrape() {
     let short = Duration::from_millis(50);
     let targets =
         [slow.target().with_timeout(short), stuck.target().with_timeout(short), good.target()];
-    let mut limits = Limits::default();
-    limits.timeout = Duration::from_secs(600);
-    let proxy = Proxy::start(quiet(endpoint_of(targets)).with_limits(limits)).await;
+    let proxy = Proxy::start(quiet(endpoint_of(targets))).await;
     assert_eq!(scrape(&proxy, &[]).await.good(), "a{pod=\"t3\"} 3\n");
     for target in ["t1", "t2"] {
         let series = format!(
@@ -137,7 +134,7 @@ async fn if_all_fail_each_is_counted_with_its_reason() {
     });
     let refusing = refusing.await;
     let config =
-        ProxyConfig::default().with_endpoint("c", endpoint_of([dead().await, refusing.target()]));
+        patient_config().with_endpoint("c", endpoint_of([dead().await, refusing.target()]));
     let proxy = Proxy::start(config).await;
     let answer = scrape(&proxy, &[]).await;
     answer.bad();

@@ -1,7 +1,7 @@
 //! The proxy's own series.
 
 use hcp_metrics::exposition::{Format, samples};
-use hcp_metrics::proxy::{Endpoint, ProxyConfig};
+use hcp_metrics::proxy::Endpoint;
 
 use crate::proxy::harness::*;
 
@@ -30,7 +30,7 @@ async fn all_families_exist_after_a_scrape_and_the_text_is_valid() {
     let good = Fake::with_text("a 1\n").await;
     let broken = Fake::start(|_| Reply::new(TEXT, "a 1\n").cut_off()).await;
     let targets = [good.target(), broken.target().with_label("pod", "broken")];
-    let config = ProxyConfig::default().with_endpoint("c", Endpoint::new(targets, no_rules()));
+    let config = patient_config().with_endpoint("c", Endpoint::new(targets, no_rules()));
     let proxy = Proxy::start(config).await;
     scrape(&proxy, &[]).await.good();
     Scraper::send(proxy.address, ask("/", &[])).await.finish().await;
@@ -61,7 +61,7 @@ async fn the_proxy_can_filter_its_own_series() {
     let own = proxy.metrics();
     let itself = Fake::start(move |_| Reply::new(OPEN_METRICS, own.clone()).whole()).await;
     let keep = rules("- {action: keep, source_labels: [__name__], regex: '.*_scrapes_total'}");
-    let config = ProxyConfig::default().with_endpoint("c", Endpoint::new([itself.target()], keep));
+    let config = patient_config().with_endpoint("c", Endpoint::new([itself.target()], keep));
     proxy.service.set_config(config).unwrap();
     let answer = scrape(&proxy, &[("accept", PROMETHEUS)]).await;
     assert!(

@@ -1,6 +1,6 @@
 //! Protobuf through the proxy, and the fallback to text.
 
-use hcp_metrics::proxy::{Endpoint, FailureSeries, Limits, ProxyConfig};
+use hcp_metrics::proxy::{Endpoint, FailureSeries};
 
 use crate::PROTOBUF;
 use crate::encode::*;
@@ -48,7 +48,7 @@ async fn protobuf_stays_protobuf_whatever_the_rules_drop() {
     );
 
     let text = Endpoint::new([target.target()], dropping("h_sum")).with_protobuf(false);
-    proxy.service.set_config(ProxyConfig::default().with_endpoint("c", text)).unwrap();
+    proxy.service.set_config(patient_config().with_endpoint("c", text)).unwrap();
     assert_eq!(scrape(&proxy, ACCEPT).await.good(), "h_count 3\n");
     assert_eq!((proxy.failures().len(), target.requests().len()), (0, 3));
 }
@@ -57,7 +57,7 @@ async fn protobuf_stays_protobuf_whatever_the_rules_drop() {
 async fn a_late_error_is_not_half_a_scrape() {
     let target = target([long(), vec![9, 10]].concat()).await;
     for (kept_bytes, kind) in [(1 << 20, "malformed"), (50_000, "limit_kept_bytes")] {
-        let mut limits = Limits::default();
+        let mut limits = patient_limits();
         limits.kept_bytes = kept_bytes;
         let proxy = Proxy::start(endpoint(target.target(), no_rules()).with_limits(limits)).await;
         assert_eq!(scrape(&proxy, ACCEPT).await.status, 502);
@@ -72,9 +72,7 @@ async fn targets_are_merged_in_a_format_that_suits_all() {
     let pod = |fake: &Fake, name: &str| fake.target().with_name(name).with_label("pod", name);
     let both = Endpoint::new([pod(&good, "1"), pod(&good, "2")], no_rules());
     let proxy = Proxy::start(
-        ProxyConfig::default()
-            .with_endpoint("c", both)
-            .with_failure_series(FailureSeries::HyperShift),
+        patient_config().with_endpoint("c", both).with_failure_series(FailureSeries::HyperShift),
     )
     .await;
     assert_eq!(scrape(&proxy, ACCEPT).await.body, native(&["pod=1", "pod=2"]));

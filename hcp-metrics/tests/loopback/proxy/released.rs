@@ -5,7 +5,7 @@ mod frozen;
 #[path = "../../../../hcp/tests/frozen/series.rs"]
 mod series;
 
-use hcp_metrics::proxy::{Endpoint, ProxyConfig};
+use hcp_metrics::proxy::Endpoint;
 
 use crate::PROTOBUF;
 use crate::encode::{HISTOGRAM, family, histogram};
@@ -23,9 +23,8 @@ async fn released_routes_and_metrics_are_kept() {
     let good = Fake::with_text("a 1\n").await;
     let broken = Fake::start(|_| Reply::new(TEXT, "a 1\n").cut_off()).await;
     let targets = [good.target(), broken.target().with_label("pod", "broken")];
-    let config = ProxyConfig::default()
-        .with_endpoint("merged", Endpoint::new(targets, no_rules()))
-        .with_endpoint(
+    let config =
+        patient_config().with_endpoint("merged", Endpoint::new(targets, no_rules())).with_endpoint(
             "c",
             Endpoint::new(
                 [native.target(), good.target().with_label("pod", "text")],

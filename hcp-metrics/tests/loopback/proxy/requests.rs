@@ -4,8 +4,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 
 use hcp_metrics::proxy::{
-    ClientCertificate, ConfigError, Endpoint, FailureSeries, ProxyConfig, ProxyMetrics,
-    ProxyService, Target,
+    ClientCertificate, ConfigError, Endpoint, FailureSeries, ProxyMetrics, ProxyService, Target,
 };
 use http::header::ALLOW;
 use http::{Method, Request, Response};
@@ -64,8 +63,7 @@ fn a_configuration_that_cannot_be_served_names_the_place_and_the_remedy() {
     let target = |url: &str| Target::new(url).unwrap();
     let one = || target("http://one:80/metrics");
     let serve = |component: &str, targets: Vec<Target>| {
-        let config =
-            ProxyConfig::default().with_endpoint(component, Endpoint::new(targets, no_rules()));
+        let config = patient_config().with_endpoint(component, Endpoint::new(targets, no_rules()));
         ProxyService::new(config, ProxyMetrics::default()).map(drop)
     };
     for (result, expected) in [
@@ -116,7 +114,7 @@ fn a_configuration_that_cannot_be_served_names_the_place_and_the_remedy() {
 async fn an_invalid_change_keeps_the_old_configuration() {
     let target = Fake::with_text("a 1\n").await;
     let proxy = Proxy::start(endpoint(target.target(), no_rules())).await;
-    let bad = ProxyConfig::default().with_endpoint("/", Endpoint::new([], no_rules()));
+    let bad = patient_config().with_endpoint("/", Endpoint::new([], no_rules()));
     assert_eq!(proxy.service.set_config(bad), Err(ConfigError::Component("/".to_owned())));
     let twice = vec![target.target(), target.target()];
     assert!(matches!(proxy.service.set_targets("c", twice), Err(ConfigError::Same { .. })));
@@ -216,7 +214,7 @@ async fn a_host_can_open_the_connections_itself() {
     let targets = ["one", "two"].map(|name| {
         Target::new(&format!("http://{name}.invalid/metrics")).unwrap().with_label("pod", name)
     });
-    let config = ProxyConfig::default()
+    let config = patient_config()
         .with_endpoint("c", Endpoint::new(targets, dropping("b")))
         .with_failure_series(FailureSeries::Off)
         .with_dialer(in_memory(reply.as_slice()));

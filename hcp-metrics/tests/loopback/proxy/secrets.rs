@@ -1,8 +1,8 @@
 //! Keys and credentials never reach `Debug`, an error or an answer.
 
 use hcp_metrics::proxy::{
-    ClientAuth, ClientCertificate, Endpoint, ProxyConfig, ProxyMetrics, ProxyService, ServerTls,
-    Target, TargetTls,
+    ClientAuth, ClientCertificate, Endpoint, ProxyMetrics, ProxyService, ServerTls, Target,
+    TargetTls,
 };
 
 use crate::proxy::harness::*;
@@ -14,7 +14,7 @@ fn no_debug_shows_key_material() {
     let server = pki.server(Some(ClientAuth::Required));
     let tls = pki.trusted_with(&identity);
     let target = Target::new("https://one/metrics").unwrap().with_tls(tls.clone());
-    let config = ProxyConfig::default().with_endpoint("c", Endpoint::new([target], no_rules()));
+    let config = patient_config().with_endpoint("c", Endpoint::new([target], no_rules()));
     let service = ProxyService::new(config.clone(), ProxyMetrics::default()).unwrap();
     let shown = format!("{server:#?} {tls:#?} {config:#?} {service:#?}");
     assert!(shown.contains("client.key"), "the path helps: {shown}");

@@ -2,12 +2,11 @@
 
 use std::io::Write as _;
 use std::sync::Arc;
-use std::time::Duration;
 
 use flate2::write::GzDecoder;
 use hcp_metrics::LabelCompat;
 use hcp_metrics::exposition::{FilterOptions, TargetLabels, filter};
-use hcp_metrics::proxy::{Endpoint, Limits, ProxyConfig};
+use hcp_metrics::proxy::Endpoint;
 use tokio::sync::Semaphore;
 
 use crate::proxy::harness::*;
@@ -38,11 +37,8 @@ async fn the_answer_for_a_real_payload_equals_the_output_of_the_filter() {
         let endpoint =
             Endpoint::new([hcp_metrics::proxy::Target::new(&url).unwrap()], rules.clone());
         let endpoint = endpoint.with_compat(LabelCompat::Raw);
-        let config = ProxyConfig::default().with_endpoint("c", endpoint);
-        let mut limits = Limits::default();
-        // A busy machine can need longer than the default.
-        limits.timeout = Duration::from_secs(600);
-        let proxy = Proxy::start(config.with_limits(limits)).await;
+        let config = patient_config().with_endpoint("c", endpoint);
+        let proxy = Proxy::start(config).await;
 
         let answer = scrape(&proxy, &[]).await;
         assert!(answer.good().as_bytes() == expected, "{path}: another text");
@@ -164,7 +160,7 @@ async fn target_labels_are_added_and_exposed_ones_are_renamed() {
     ] {
         let target = fake.target().with_label("job", "j").with_label("pod", "p");
         let endpoint = Endpoint::new([target], no_rules()).with_honor_labels(honor);
-        let proxy = Proxy::start(ProxyConfig::default().with_endpoint("c", endpoint)).await;
+        let proxy = Proxy::start(patient_config().with_endpoint("c", endpoint)).await;
         assert_eq!(scrape(&proxy, &[]).await.good(), expected);
 
         let labels = TargetLabels::new([("job", "j"), ("pod", "p")]).with_honor(honor);

@@ -147,7 +147,7 @@ async fn changed_certificates_are_used_and_bad_ones_are_not() {
 async fn certificates_are_reloaded_automatically() {
     let (old, new) = (Pki::new(), Pki::new());
     let server = old.server(None);
-    let proxy = Proxy::with_tls(ProxyConfig::default(), server.clone()).await;
+    let proxy = Proxy::with_tls(patient_config(), server.clone()).await;
     let identity = new.issue("proxy", "localhost");
     fs::copy(&identity.certificate, old.path("proxy.crt")).unwrap();
     fs::copy(&identity.key, old.path("proxy.key")).unwrap();
@@ -201,7 +201,7 @@ fn files_that_cannot_be_used_are_named_with_a_remedy() {
     }
     let endpoint =
         Endpoint::new([Target::new("http://one/").unwrap().with_tls(pki.trusted())], no_rules());
-    let config = ProxyConfig::default().with_endpoint("c", endpoint);
+    let config = patient_config().with_endpoint("c", endpoint);
     let error = ProxyService::new(config, ProxyMetrics::default()).unwrap_err();
     assert!(error.to_string().contains("with TLS settings; write the URL with https"), "{error}");
 }

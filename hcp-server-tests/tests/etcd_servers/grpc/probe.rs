@@ -1,5 +1,7 @@
 //! Probes of members that are healthy, hang, have no leader, or belong to two clusters.
 
+use std::time::Duration;
+
 use etcd_client::{AlarmAction, AlarmOptions, AlarmType};
 use hcp_etcd::health::{Alarm, AlarmKind, ProbeErrorKind};
 use hcp_etcd::recovery::Depth;
@@ -97,16 +99,24 @@ fn alarm(theirs: &Value) -> Alarm {
     Alarm::new(member_id, kind)
 }
 
+const SHORT_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// Returns a client for the tests that wait for a timeout.
+fn hasty_client(cluster: &EtcdCluster) -> Client {
+    let options = cluster.client_options().unwrap().with_timeout(SHORT_TIMEOUT);
+    Client::new(cluster.topology().clone(), options).unwrap()
+}
+
 #[tokio::test]
 async fn a_hung_member_delays_by_its_timeout_and_hides_nothing() {
     let cluster = EtcdCluster::builder().start().await.unwrap();
     let hung = cluster.follower().await.unwrap();
-    let client = client(&cluster);
+    let client = hasty_client(&cluster);
     client.observe(Depth::Status).await;
     cluster.stop(hung).unwrap();
     // Use the existing connection, then a new one, and then a client without a connection.
-    for client in [client.clone(), client, crate::grpc::support::client(&cluster)] {
-        let observed = timeout(TIMEOUT * 10, client.observe(Depth::Everyone)).await.unwrap();
+    for client in [client.clone(), client, hasty_client(&cluster)] {
+        let observed = timeout(SHORT_TIMEOUT * 10, client.observe(Depth::Everyone)).await.unwrap();
         for (i, member) in observed.members.iter().enumerate() {
             if i == hung {
                 assert_eq!(failures(member), [ProbeErrorKind::Timeout; 4]);
@@ -118,7 +128,7 @@ async fn a_hung_member_delays_by_its_timeout_and_hides_nothing() {
         }
     }
     cluster.cont(hung).unwrap();
-    cluster.wait_healthy(TIMEOUT * 10).await.unwrap();
+    cluster.wait_healthy(TIMEOUT).await.unwrap();
     let observed = crate::grpc::support::client(&cluster).observe(Depth::Status).await;
     assert_eq!(failures(&observed.members[hung]), []);
 }
@@ -129,7 +139,7 @@ async fn a_member_alone_still_tells_what_it_knows() {
     cluster.kill(1).await.unwrap();
     cluster.kill(2).await.unwrap();
     let client = client(&cluster);
-    let deadline = Instant::now() + TIMEOUT * 10;
+    let deadline = Instant::now() + TIMEOUT;
     let observed = loop {
         let observed = client.observe(Depth::Everyone).await;
         let status = observed.members[0].status.as_ref().unwrap();
@@ -183,7 +193,7 @@ async fn followers_that_cannot_reach_each_other_are_a_risk() {
             let found = diagnose(&seen, &History::default(), &DiagnosisPolicy::default(), seen.at);
             (found.cluster == state && found.quorum.healthy == 3).then_some(())
         };
-        eventually("the state", std::time::Duration::from_secs(180), is_so).await.unwrap();
+        eventually("the state", Duration::from_secs(180), is_so).await.unwrap();
     };
     let leader = cluster.leader().await.unwrap();
     let follower = (leader + 1) % 3;

@@ -8,8 +8,8 @@ use hcp_etcd::{Client, ClientOptions, Tls, Topology, TopologyMember};
 use hcp_testkit::EtcdCluster;
 use serde_json::Value;
 
-/// Long enough for a busy machine, and short enough for a test.
-pub(crate) const TIMEOUT: Duration = Duration::from_secs(3);
+/// A timeout that a healthy member does not reach, even on a busy machine.
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(crate) fn tls(cluster: &EtcdCluster) -> Tls {
     let files = cluster.client_tls().unwrap();

@@ -15,7 +15,7 @@ use hcp_metrics::relabel::{Rule, Rules};
 
 pub(crate) use memory::{Endless, in_memory};
 pub(crate) use pki::Pki;
-pub(crate) use proxy::{Proxy, endpoint};
+pub(crate) use proxy::{LONG, Proxy, endpoint, patient_config, patient_limits};
 pub(crate) use scraper::{Answer, Scraper, as_http10, ask, scrape};
 pub(crate) use target::{Fake, Reply, Step};
 

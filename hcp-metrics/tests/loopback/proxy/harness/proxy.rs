@@ -1,9 +1,10 @@
 //! The proxy under test.
 
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use hcp_metrics::proxy::{
-    Endpoint, ProxyConfig, ProxyMetrics, ProxyService, ServerTls, Target, serve,
+    Endpoint, Limits, ProxyConfig, ProxyMetrics, ProxyService, ServerTls, Target, serve,
 };
 use hcp_metrics::relabel::Rules;
 use prometheus_client::encoding::text::encode;
@@ -21,9 +22,25 @@ pub(crate) struct Proxy {
     running: JoinSet<()>,
 }
 
+/// A timeout that no test reaches, even on a busy machine.
+pub(crate) const LONG: Duration = Duration::from_secs(60 * 60);
+
+/// Returns the default limits, but with timeouts that cannot come before the result of a test.
+pub(crate) fn patient_limits() -> Limits {
+    let mut limits = Limits::default();
+    limits.timeout = LONG;
+    limits.request_timeout = LONG;
+    limits
+}
+
+/// Returns a configuration with [`patient_limits`], and without endpoints.
+pub(crate) fn patient_config() -> ProxyConfig {
+    ProxyConfig::default().with_limits(patient_limits())
+}
+
 /// Returns a configuration with one endpoint, which has one target.
 pub(crate) fn endpoint(target: Target, rules: Rules) -> ProxyConfig {
-    ProxyConfig::default().with_endpoint("c", Endpoint::new([target], rules))
+    patient_config().with_endpoint("c", Endpoint::new([target], rules))
 }
 
 impl Proxy {
