@@ -51,7 +51,7 @@ async fn client(context: &str) -> Result<Client> {
 /// Moves a cluster with two nodes, while a client writes through its API.
 async fn alone() -> Result {
     eprintln!("This run uses sample data. See --help.");
-    let world = TwoSides::new().await;
+    let world = Box::pin(TwoSides::create()).await;
     let (source, destination) = (world.source.env.client(), world.destination.env.client());
     let options = RunOptions::default().with_store_ca(std::fs::read_to_string(world.s3.ca())?);
     let request = hcp::move_cluster(&source, &destination, "clusters/prod", &world.store);

@@ -30,7 +30,7 @@ fn the_futures_can_be_sent_to_another_thread() {
 
 /// Creates a hosted cluster of two pools in the test's own namespace.
 async fn real(namespace: &str, specs: &Specs) -> (KubeShare, PlayedOperator) {
-    let env = crate::shared::SERVER.join().await.unwrap();
+    let env = crate::shared::SERVER.share().await.unwrap();
     let namespaces = kube::Api::<Namespace>::all(env.client.clone());
     for name in [namespace, &format!("{namespace}-{}", CLUSTER.1)] {
         let object = serde_json::from_value(json!({ "metadata": { "name": name } })).unwrap();

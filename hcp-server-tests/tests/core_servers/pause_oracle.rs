@@ -1,6 +1,6 @@
 //! Compares our reading of `pausedUntil` with Go's own parsers.
 
-#![expect(clippy::panic, clippy::unwrap_used, reason = "a test fails by panicking")]
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use std::io::Write as _;
 use std::path::Path;

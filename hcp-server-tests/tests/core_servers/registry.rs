@@ -1,5 +1,5 @@
 //! Reads release images from a real registry, Debian's `docker-registry`.
-#![expect(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use std::net::TcpListener;
 use std::time::Duration;

@@ -41,7 +41,7 @@ use tokio::time::sleep;
 /// 50 nodes with 50 pods and 25 budgets. One write in five fails.
 #[tokio::test]
 async fn every_strategy_keeps_its_promise() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let mut pool = Pool::create(client, "large", 50, None).await?;
     let (shaky, faults) = faulty_client(client, {
@@ -89,7 +89,7 @@ async fn delete_by_hand(pool: &Pool, strategy: &Value, release: &str, count: usi
 
 #[tokio::test]
 async fn a_controller_may_die_after_any_write() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let pool = Pool::create(client, "killed", 3, None).await?;
     let in_place = json!({ "update": { "inPlace": { "maxUnavailable": 1 } } });
@@ -125,7 +125,7 @@ async fn a_controller_may_die_after_any_write() -> Result {
 
 #[tokio::test]
 async fn a_bad_release_stops_the_rollout() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let mut pool = Pool::create(client, "bad", 3, None).await?;
     pool.nodes.broken_release = Some("4.17.0".to_owned());
@@ -172,7 +172,7 @@ async fn a_new_timeout_reaches_existing_machines(pool: &Pool) -> Result {
 
 #[tokio::test]
 async fn nothing_changes_during_a_pause() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let mut pool = Pool::create(client, "paused", 4, None).await?;
     let writes = Arc::new(AtomicUsize::new(0));
@@ -250,7 +250,7 @@ fn played_pod_on(node: &str, pool: &str, name: &str) -> Value {
 
 #[tokio::test]
 async fn a_late_pod_does_not_restart_the_soak() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let pool = Pool::create(client, "visited", 1, None).await?;
     let node = pool.all_nodes().await?[0].name_any();
@@ -279,7 +279,7 @@ async fn a_late_pod_does_not_restart_the_soak() -> Result {
 
 #[tokio::test]
 async fn only_a_newer_cluster_api_skips_a_pod() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let pods = Api::<Pod>::default_namespaced(client.clone());
     for (name, is_evicted) in [("older", true), ("newer", false)] {
@@ -315,7 +315,7 @@ async fn only_a_newer_cluster_api_skips_a_pod() -> Result {
 
 #[tokio::test]
 async fn a_new_timeout_leaves_system_pods_their_turn() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let pool = Pool::create(client, "held", 1, None).await?;
     let node = pool.all_nodes().await?[0].name_any();
@@ -345,7 +345,7 @@ async fn a_new_timeout_leaves_system_pods_their_turn() -> Result {
 /// A pod whose budget never allows an eviction, and a pod that is replaced just before its eviction.
 #[tokio::test]
 async fn a_drain_ends_when_it_should() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let env = &server.env;
     let mut pool = Pool::create(&server.client, "drained", 1, None).await?;
     let node = pool.all_nodes().await?[0].name_any();
@@ -452,7 +452,7 @@ async fn a_drain_ends_when_it_should() -> Result {
 
 #[tokio::test]
 async fn a_person_may_take_a_node_back() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let pool = Pool::create(client, "opened", 2, None).await?;
     pool.start(&rolling(0, 1), "4.16.2").await?;
@@ -477,7 +477,7 @@ async fn a_person_may_take_a_node_back() -> Result {
 /// For a controller whose clock is an hour behind, the drain begins before the machine exists.
 #[tokio::test]
 async fn a_clock_that_is_behind_leaves_no_cordon() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let pool = Pool::create(client, "behind", 2, None).await?;
     pool.start(&rolling(0, 1), "4.16.2").await?;
@@ -491,7 +491,7 @@ async fn a_clock_that_is_behind_leaves_no_cordon() -> Result {
 /// A hosted cluster is moved while a node is drained: its machine is created again, elsewhere.
 #[tokio::test]
 async fn a_drain_of_an_earlier_machine_leaves_no_cordon() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let pool = Pool::create(client, "moved", 2, None).await?;
     for passes in [0, 1] {
@@ -513,7 +513,7 @@ async fn a_drain_of_an_earlier_machine_leaves_no_cordon() -> Result {
 /// A kubelet can report more often than slow evictions end.
 #[tokio::test]
 async fn a_node_that_changes_during_each_pass_is_drained() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let env = &server.env;
     let mut pool = Pool::create(&server.client, "beating", 2, None).await?;
     pool.start(&rolling(0, 1), "4.16.2").await?;
@@ -545,7 +545,7 @@ async fn a_node_that_changes_during_each_pass_is_drained() -> Result {
 /// Somebody uncordons a drained node when the controller has just read it.
 #[tokio::test]
 async fn a_node_that_is_taken_back_at_the_last_moment_stays() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let env = &server.env;
     let mut pool = Pool::create(&server.client, "late", 1, None).await?;
     let in_place = json!({ "update": { "inPlace": { "maxUnavailable": 1 } } });
@@ -575,7 +575,7 @@ async fn a_node_that_is_taken_back_at_the_last_moment_stays() -> Result {
 /// A restore from a backup has lost the status of a machine. Later, a new machine gets the name of an earlier node.
 #[tokio::test]
 async fn a_machine_without_a_node_is_not_deleted_if_it_may_have_one() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let pool = Pool::create(client, "lost", 1, None).await?;
     let machines = objects(client, CLUSTER_API, "Machine", "clusters-lost");
@@ -603,7 +603,7 @@ async fn a_machine_without_a_node_is_not_deleted_if_it_may_have_one() -> Result 
     let down = json!({ "status": { "conditions": [{ "type": "Ready", "status": "Unknown" }] } });
     nodes.patch_status(&name, &parameters, &Patch::Merge(down)).await?;
     let joined = nodes.get(&name).await?.creation_timestamp().ok_or("no time")?.0;
-    eventually("another second", Duration::from_secs(5), async || {
+    eventually("another second", Duration::from_secs(60), async || {
         (now().duration_since(joined) > SignedDuration::from_secs(1)).then_some(())
     })
     .await?;
@@ -619,7 +619,7 @@ async fn a_machine_without_a_node_is_not_deleted_if_it_may_have_one() -> Result 
 #[tokio::test]
 async fn a_node_that_is_left_over_keeps_no_machine() -> Result {
     // A new node of any other test could be the node of that machine.
-    let server = server::new_server().join().await?;
+    let server = server::new_server().share().await?;
     let client = &server.client;
     let pool = Pool::create(client, "left", 2, None).await?;
     let machines = objects(client, CLUSTER_API, "Machine", "clusters-left");
@@ -644,7 +644,7 @@ async fn a_node_that_is_left_over_keeps_no_machine() -> Result {
 /// A pool whose machines Cluster API creates, as `HyperShift` sets it up.
 #[tokio::test]
 async fn cluster_api_may_keep_the_machines() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let pool = Pool::create(client, "kept", 3, Some(3)).await?;
     pool.start(&rolling(1, 0), "4.16.2").await?;
@@ -756,7 +756,7 @@ async fn others_must_do_their_part(pool: &Pool) -> Result {
 
 #[tokio::test]
 async fn an_update_in_place_leaves_the_machines_alone() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let pool = Pool::create(client, "sized", 2, None).await?;
     let in_place = json!({ "update": { "inPlace": { "maxUnavailable": 1 } } });
@@ -791,7 +791,7 @@ async fn an_update_in_place_leaves_the_machines_alone() -> Result {
 /// A program that looks after many clusters mixes up their clients. The other cluster is empty, and then has a node with the same name.
 #[tokio::test]
 async fn the_client_of_another_cluster_harms_no_machine() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let pool = Pool::create(client, "mixed", 2, None).await?;
     let name = pool.all_nodes().await?[0].name_any();
@@ -821,7 +821,7 @@ async fn the_client_of_another_cluster_harms_no_machine() -> Result {
 /// The annotation with the number of nodes is lost, for example because somebody applies a file without it.
 #[tokio::test]
 async fn a_pool_that_loses_its_number_keeps_its_nodes() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let pool = Pool::create(client, "pruned", 2, None).await?;
     pool.patch(&json!({ "metadata": { "annotations": { REPLICAS: null } } })).await?;
@@ -873,7 +873,7 @@ impl MachineProvider for NoMachines {
 
 #[tokio::test]
 async fn nobody_guesses_the_number_of_nodes() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let pool = Pool::create(client, "own", 0, None).await?;
     let spec = json!({ "replicas": null, "autoScaling": { "min": 1, "max": 3 } });
@@ -898,7 +898,7 @@ async fn the_controller_of_another_cluster_refuses_a_pool(pool: &Pool) -> Result
 /// Two hosted clusters with one name have pools with one name, and the controller gets the machines of the wrong one.
 #[tokio::test]
 async fn the_template_of_another_pool_makes_no_machines() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let pool = Pool::create(client, "foreign", 0, None).await?;
     let of_other = json!({ "metadata": { "annotations": { NODE_POOL: "staging/foreign" } } });
@@ -914,7 +914,7 @@ async fn the_template_of_another_pool_makes_no_machines() -> Result {
 /// The controller has no permission for leases at first. Later, somebody deletes a node of the finished pool.
 #[tokio::test]
 async fn a_pool_says_at_once_what_is_wrong() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     tokio::time::pause();
     let client = &frozen_clock_client(&server.client);
     let pool = Pool::create(client, "silent", 1, None).await?;
@@ -950,7 +950,7 @@ async fn a_pool_says_at_once_what_is_wrong() -> Result {
 /// The API server accepts the duration `1d`, but Go cannot parse it. The controller starts after that edit.
 #[tokio::test]
 async fn a_pool_that_cannot_be_read_says_so() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     tokio::time::pause();
     let client = &frozen_clock_client(&server.client);
     let pool = Pool::create(client, "garbled", 1, None).await?;
@@ -983,7 +983,7 @@ async fn a_pool_that_cannot_be_read_says_so() -> Result {
 /// The clock of the controller is an hour behind, and a node has been down for an hour.
 #[tokio::test]
 async fn the_clock_of_the_api_server_counts() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     tokio::time::pause();
     let client = &frozen_clock_client(&server.client);
     let pool = Pool::create(client, "timed", 3, None).await?;
@@ -1009,7 +1009,7 @@ async fn the_clock_of_the_api_server_counts() -> Result {
 /// is paused, so nobody waits for that, or for the lease to expire.
 #[tokio::test]
 async fn one_replica_acts_and_another_takes_over() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     tokio::time::pause();
     let client = &frozen_clock_client(&server.client);
     let pool = Pool::create(client, "shared", 2, None).await?;

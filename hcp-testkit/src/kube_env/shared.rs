@@ -48,7 +48,7 @@ impl SharedKubeEnv {
     ///
     /// # Errors
     /// The error of the start, or of the preparation.
-    pub async fn join(&self) -> Result<KubeShare, Box<dyn Error>> {
+    pub async fn share(&self) -> Result<KubeShare, Box<dyn Error>> {
         let mut running = self.running.lock().await;
         let env = if let Some(env) = running.upgrade() {
             env

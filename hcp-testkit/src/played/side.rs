@@ -72,7 +72,7 @@ pub struct Side {
 
 impl Side {
     /// Starts an empty management cluster.
-    pub async fn start(cloud: &Arc<Mutex<Cloud>>) -> Self {
+    pub async fn create(cloud: &Arc<Mutex<Cloud>>) -> Self {
         let env = KubeEnv::builder().with_controller_manager().start().await.unwrap();
         let machines = PlayedNodes::definitions().unwrap().into_iter();
         let machines =

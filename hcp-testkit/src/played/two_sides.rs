@@ -41,10 +41,10 @@ pub struct TwoSides {
 
 impl TwoSides {
     /// A cluster with two nodes on the source, and neighbours on both sides.
-    pub async fn new() -> Self {
+    pub async fn create() -> Self {
         let cloud = Arc::default();
-        let source = Side::start(&cloud).await;
-        let destination = Side::start(&cloud).await;
+        let source = Side::create(&cloud).await;
+        let destination = Side::create(&cloud).await;
         let old = HostedEtcd::start(&source.env, "prod", 3).await.unwrap();
         let new = old.on(&destination.env).await.unwrap();
         let (operator, mut specs) = (&source.operator, Specs::full());

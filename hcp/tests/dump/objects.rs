@@ -140,9 +140,7 @@ async fn cbor_aesgcm_and_secretbox_are_read() {
 }
 
 async fn journeys(prefix: &str) {
-    let Some(shop) = Shop::start(&format!("--etcd-prefix={prefix}"), ENCRYPTION).await else {
-        return;
-    };
+    let shop = Shop::start(&format!("--etcd-prefix={prefix}"), ENCRYPTION).await;
     let backup = shop.back_up().await;
     let objects = shop.open(&backup).await.show_secrets(true).show_managed_fields(true);
     the_yaml_equals_that_of_kubectl(&shop, &objects);

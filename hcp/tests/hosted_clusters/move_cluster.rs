@@ -907,7 +907,7 @@ oc delete ns ${HC_CLUSTER_NS} || true
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn the_documented_removal_destroys_every_other_cluster() {
-    let side = Box::pin(Side::start(&Arc::default())).await;
+    let side = Box::pin(Side::create(&Arc::default())).await;
     side.env.create_namespace(NAMESPACE).await.unwrap();
     side.operator.create_cluster(&Specs::full(), &["workers"]).await.unwrap();
     side.create_neighbour().await;

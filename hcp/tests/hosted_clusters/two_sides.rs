@@ -15,7 +15,7 @@ pub(crate) struct World(TwoSides);
 
 impl World {
     pub(crate) async fn new() -> Self {
-        TwoSides::new().await.map(Self)
+        Self(TwoSides::create().await)
     }
 
     pub(crate) fn request_with(

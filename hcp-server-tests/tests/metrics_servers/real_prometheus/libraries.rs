@@ -60,7 +60,7 @@ async fn real_prometheus_stores_the_same_series_of_four_libraries() {
     ] {
         let mut options = FilterOptions::default().with_compat(compat);
         options.always_scrape_classic_histograms = classic;
-        let Some(program) = bench::program(major) else { continue };
+        let program = bench::program(major);
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let (mut routes, mut cases) = (Router::new(), Vec::new());

@@ -28,7 +28,7 @@ struct Cluster {
 
 #[tokio::test]
 async fn a_loop_gets_each_node_once() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let cluster = Cluster::create(client, "loop", 2).await?;
     let mut rollout = cluster.rollout(client, 2);
@@ -51,7 +51,7 @@ async fn a_loop_gets_each_node_once() -> Result {
 
 #[tokio::test]
 async fn budgets_and_daemon_sets_are_respected() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let cluster = Cluster::create(client, "pods", 2).await?;
     let pods = Api::<Pod>::default_namespaced(client.clone());
@@ -107,7 +107,7 @@ async fn budgets_and_daemon_sets_are_respected() -> Result {
 
 #[tokio::test]
 async fn a_drain_may_time_out() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let cluster = Cluster::create(client, "slow", 1).await?;
     // No kubelet ends this pod.
@@ -128,7 +128,7 @@ async fn a_drain_may_time_out() -> Result {
 
 #[tokio::test]
 async fn the_cordons_of_others_stay() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let cluster = Cluster::create(client, "others", 3).await?;
     cluster.nodes.cordon("others-1").await?;
@@ -154,7 +154,7 @@ async fn the_cordons_of_others_stay() -> Result {
 
 #[tokio::test]
 async fn a_rollout_may_die_after_any_write() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let cluster = Cluster::create(client, "dying", 3).await?;
     let mut deaths = 0;
@@ -191,7 +191,7 @@ async fn a_rollout_may_die_after_any_write() -> Result {
 
 #[tokio::test]
 async fn a_deleted_node_counts_until_it_is_replaced() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let cluster = Cluster::create(client, "image", 3).await?;
     for (node, successor) in [("image-0", "image-0"), ("image-1", "image-9")] {
@@ -210,7 +210,7 @@ async fn a_deleted_node_counts_until_it_is_replaced() -> Result {
 
 #[tokio::test]
 async fn a_node_that_does_not_return_stops_the_rollout() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let cluster = Cluster::create(client, "stop", 2).await?;
     let mut strategy = Strategy::new(Update::in_place(1));
@@ -232,7 +232,7 @@ async fn a_node_that_does_not_return_stops_the_rollout() -> Result {
 
 #[tokio::test]
 async fn a_rollout_can_be_called_off() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let cluster = Cluster::create(client, "off", 3).await?;
     assert_eq!(steps(&mut cluster.rollout(client, 1), 2).await?.drained, ["off-0"]);

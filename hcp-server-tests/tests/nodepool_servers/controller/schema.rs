@@ -20,7 +20,7 @@ struct RollSpec {
 
 #[tokio::test]
 async fn the_api_server_keeps_each_strategy_and_refuses_what_cannot_be_read() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     server.env.install_crds(&[Roll::crd()]).await?;
     let kind = ApiResource::erase::<Roll>(&());
     let rolls = Api::<DynamicObject>::all_with(server.client.clone(), &kind);

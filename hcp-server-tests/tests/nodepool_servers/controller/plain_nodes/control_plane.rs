@@ -5,7 +5,7 @@ use super::*;
 
 #[tokio::test]
 async fn the_next_control_plane_node_waits_for_etcd_on_the_last() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let cluster = Cluster::create(client, "cp", 3).await?;
     for node in ["cp-0", "cp-1", "cp-2"] {
@@ -53,7 +53,7 @@ async fn the_next_control_plane_node_waits_for_etcd_on_the_last() -> Result {
 
 #[tokio::test]
 async fn the_next_node_waits_for_the_health_check_of_the_host() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let cluster = Cluster::create(client, "health", 2).await?;
     let failing = |prefix: &'static str| {

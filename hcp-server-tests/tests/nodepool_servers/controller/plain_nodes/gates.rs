@@ -8,7 +8,7 @@ use super::*;
 
 #[tokio::test]
 async fn a_closed_gate_stops_the_cordon_and_the_update_of_an_only_node() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let cluster = Cluster::create(&server.client, "gate", 1).await?;
     let is_open = Arc::new(AtomicBool::new(false));
     let asked = Arc::clone(&is_open);
@@ -39,7 +39,7 @@ async fn a_closed_gate_stops_the_cordon_and_the_update_of_an_only_node() -> Resu
 
 #[tokio::test]
 async fn no_node_is_returned_while_all_fail_their_health_check() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let cluster = Cluster::create(&server.client, "sick", 3).await?;
     assert!(steps(&mut cluster.rollout(&server.client, 1), 1).await?.drained.is_empty());
     let failing = async |_| Err("alerts fire".to_owned());
@@ -50,7 +50,7 @@ async fn no_node_is_returned_while_all_fail_their_health_check() -> Result {
 
 #[tokio::test]
 async fn two_rollouts_name_each_other_and_one_goes_first() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let cluster = Cluster::create(&server.client, "two", 2).await?;
     let rollout = |name, nodes: &'static str| {
         NodeRollout::new(server.client.clone(), "default", name)
@@ -75,7 +75,7 @@ async fn two_rollouts_name_each_other_and_one_goes_first() -> Result {
 
 #[tokio::test]
 async fn a_single_drain_says_why_it_waits_gives_its_node_back_and_is_undone() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let cluster = Cluster::create(client, "single", 1).await?;
     // No kubelet ends this pod.

@@ -265,7 +265,7 @@ impl World {
 
 #[tokio::test]
 async fn a_drain_that_cannot_end_is_refused_before_the_cordon() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let mut world = World::new(&server.client, "only", 1, &[Web, Dns]).await?;
     let plan = world.roll(&mut world.rollout(), 5).await?;
     assert!(finds(&plan, "drain-hopeless") && world.evicted.is_empty(), "{plan}");
@@ -280,7 +280,7 @@ async fn a_drain_that_cannot_end_is_refused_before_the_cordon() -> Result {
 
 #[tokio::test]
 async fn a_pod_that_cannot_leave_keeps_only_its_own_node_outdated() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let mut world = World::new(&server.client, "stuck", 4, &[Broker, Immovable]).await?;
     let plan = world.roll(&mut world.rollout(), 28).await?;
     assert_eq!((&*world.updated, world.evicted.len()), (&[1, 2, 3][..], 0), "{plan}");
@@ -296,7 +296,7 @@ async fn a_pod_that_cannot_leave_keeps_only_its_own_node_outdated() -> Result {
 #[tokio::test]
 async fn seeded_rollouts_end_unless_a_workload_stays_down() -> Result {
     const APPS: [App; 8] = [Rook, Postgres, Network, Longhorn, Job, Dns, Web, Immovable];
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let mut findings = Vec::new();
     for seed in 0..hcp_testkit::repeats(8_usize, 80) {
         let mut hasher = DefaultHasher::new();
@@ -345,7 +345,7 @@ async fn seeded_rollouts_end_unless_a_workload_stays_down() -> Result {
 
 #[tokio::test]
 async fn a_workload_without_a_budget_is_only_named() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let mut world = World::new(&server.client, "unguarded", 2, &[Broker]).await?;
     world.breaks = Some((Broker, 0));
     let plan = world.roll(&mut world.rollout(), 20).await?;

@@ -6,7 +6,7 @@ use super::*;
 
 #[tokio::test]
 async fn an_update_waits_a_limited_time_for_volumes_to_detach() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let cluster = Cluster::create(client, "disk", 2).await?;
     let mut agent = owned_pod("disk-0", "disk-agent", "DaemonSet");
@@ -43,7 +43,7 @@ async fn an_update_waits_a_limited_time_for_volumes_to_detach() -> Result {
 
 #[tokio::test]
 async fn a_protected_pod_keeps_its_node_and_outlasts_the_timeout() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let cluster = Cluster::create(client, "guard", 2).await?;
     create(client, &pod_on("guard-0", "guard-early")).await?;
@@ -74,7 +74,7 @@ async fn a_protected_pod_keeps_its_node_and_outlasts_the_timeout() -> Result {
 
 #[tokio::test]
 async fn the_host_evicts_itself_only_if_another_node_takes_it() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let cluster = Cluster::create(client, "self", 1).await?;
     let account =

@@ -6,7 +6,7 @@ const SHIELD: &str = "cluster-autoscaler.kubernetes.io/scale-down-disabled";
 
 #[tokio::test]
 async fn a_record_that_cannot_be_written_is_refused_before_the_cordon() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let cluster = Cluster::create(client, "named", 1).await?;
     let rollout = |namespace, name| {
@@ -40,7 +40,7 @@ async fn each_missing_permission_is_refused_before_the_cordon() -> Result {
         ("delete", "configmaps"),
         ("patch", "nodes"),
     ];
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let cluster = Cluster::create(client, "rights", 1).await?;
     create(client, &pod_on("rights-0", "rights")).await?;
@@ -69,7 +69,7 @@ async fn each_missing_permission_is_refused_before_the_cordon() -> Result {
 
 #[tokio::test]
 async fn a_rollout_whose_node_is_gone_ends_when_nothing_is_outdated() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let cluster = Cluster::create(client, "gone", 1).await?;
     let mut rollout = cluster.rollout(client, 1);
@@ -83,7 +83,7 @@ async fn a_rollout_whose_node_is_gone_ends_when_nothing_is_outdated() -> Result 
 
 #[tokio::test]
 async fn a_call_off_works_with_dead_nodes_and_a_damaged_record() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let cluster = Cluster::create(client, "abort", 2).await?;
     let mut rollout = cluster.rollout(client, 2);
@@ -107,7 +107,7 @@ async fn a_call_off_works_with_dead_nodes_and_a_damaged_record() -> Result {
 
 #[tokio::test]
 async fn the_rollout_and_the_autoscaler_leave_each_others_nodes_alone() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let cluster = Cluster::create(client, "scaled", 4).await?;
     let taint = json!({ "key": "ToBeDeletedByClusterAutoscaler", "effect": "NoSchedule" });

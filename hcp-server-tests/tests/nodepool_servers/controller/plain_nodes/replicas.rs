@@ -6,7 +6,7 @@ use super::*;
 
 #[tokio::test]
 async fn a_new_value_in_each_step_repeats_only_a_lost_update_and_keeps_the_deadline() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let cluster = Cluster::create(client, "anew", 2).await?;
     assert_eq!(steps(&mut cluster.rollout(client, 1), 2).await?.drained, ["anew-0"]);
@@ -29,7 +29,7 @@ async fn a_new_value_in_each_step_repeats_only_a_lost_update_and_keeps_the_deadl
 
 #[tokio::test]
 async fn replicas_that_step_at_once_get_each_node_once() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let cluster = Cluster::create(client, "twins", 3).await?;
     let mut replicas = [(); 3].map(|()| cluster.rollout(client, 1));
@@ -49,7 +49,7 @@ async fn replicas_that_step_at_once_get_each_node_once() -> Result {
 
 #[tokio::test]
 async fn a_living_replica_keeps_its_update_also_if_an_answer_was_lost() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let cluster = Cluster::create(client, "alive", 1).await?;
     let mut other = cluster.rollout(client, 1);
@@ -73,7 +73,7 @@ async fn a_living_replica_keeps_its_update_also_if_an_answer_was_lost() -> Resul
 
 #[tokio::test]
 async fn an_update_that_0_1_1_has_recorded_is_continued() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let cluster = Cluster::create(client, "former", 2).await?;
     let annotations = json!({
@@ -100,7 +100,7 @@ async fn an_update_that_0_1_1_has_recorded_is_continued() -> Result {
 
 #[tokio::test]
 async fn an_update_that_0_1_2_has_recorded_is_continued_or_called_off() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     for name in ["resumed", "ended"] {
         let (cluster, node) = (Cluster::create(client, name, 1).await?, format!("{name}-0"));

@@ -4,7 +4,7 @@ use super::*;
 
 #[tokio::test]
 async fn a_rollout_neither_goes_on_nor_finishes_while_an_evicted_pod_is_not_back() -> Result {
-    let server = SERVER.join().await?;
+    let server = SERVER.share().await?;
     let client = &server.client;
     let cluster = Cluster::create(client, "quorum", 2).await?;
     let pods = Api::<Pod>::default_namespaced(client.clone());
