@@ -13,16 +13,18 @@ type Example = (&'static str, &'static [&'static str]);
 
 const RULES: &str = "benches/peers/testdata/seed-kube-apiserver.yaml";
 
-/// The example of the short run: a repair, a snapshot and a restore on a real etcd.
-const DEMO: &[Example] = &[("demo", &[])];
-
-/// The other examples of CI.
-const SHORT: &[Example] = &[
+/// The examples of the short run. The demo repairs, backs up and restores a real etcd.
+const PRIMITIVES: &[Example] = &[
+    ("demo", &[]),
     ("skew", &[]),
     ("plan", &[]),
     ("filter", &[]),
     ("layer", &[]),
     ("diagnose", &[]),
+];
+
+/// The other examples of CI.
+const SHORT: &[Example] = &[
     ("decide", &["hcp-etcd/tests/data/one-member-lost.json"]),
     ("repair_processes", &[]),
     ("snapshot_inspect", &[]),
@@ -63,7 +65,7 @@ const WITHOUT_SAMPLE: &[&str] = &["any_etcd", "days", "discover", "protect", "ro
 /// Returns the examples of a run that belong to the packages of `part`.
 fn of_part(part: Part, extent: Extent) -> Vec<Example> {
     match part {
-        Part::Primitives => DEMO.to_vec(),
+        Part::Primitives => PRIMITIVES.to_vec(),
         Part::Others if extent == Extent::All => [LONG, SHORT].concat(),
         Part::Others => SHORT.to_vec(),
     }

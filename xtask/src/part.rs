@@ -41,7 +41,9 @@ mod tests {
 
     fn features(packages: impl IntoIterator<Item = String>) -> BTreeSet<String> {
         let tree = Run::cargo(["tree", "--all-features", "--prefix=none", "--format={p} {f}"]);
-        let tree = tree.args(packages).capture().unwrap();
+        // With a target, the tree does not merge a dependency with its copy for build scripts.
+        let tree =
+            tree.args(["--target=x86_64-unknown-linux-gnu"]).args(packages).capture().unwrap();
         // The primitives use the test kit without Kubernetes and S3.
         let lines = tree.lines().filter(|line| !line.starts_with("hcp-testkit "));
         lines.map(|line| line.trim_end_matches(" (*)").to_owned()).collect()
@@ -51,7 +53,11 @@ mod tests {
     fn the_parts_share_their_compiled_dependencies() {
         let workspace = features(["--workspace".to_owned()]);
         for part in [Part::Primitives, Part::Others] {
-            let lacking = &features(part.packages()) - &workspace;
+            let own = features(part.packages());
+            let package = |line: &String| line.rsplit_once(' ').map(|(start, _)| start.to_owned());
+            let packages: BTreeSet<_> = own.iter().map(package).collect();
+            let mut lacking = &workspace ^ &own;
+            lacking.retain(|line| packages.contains(&package(line)));
             assert!(
                 lacking.is_empty(),
                 "{part:?} has fewer features than the workspace for {lacking:#?}; \
