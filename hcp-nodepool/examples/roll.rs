@@ -1,7 +1,7 @@
 //! Drains each node that has another kernel, one at a time, and waits until you have updated the node.
 //! **This program drains the cluster of your kubeconfig.**
 //!
-//! `cargo run -p hcp-nodepool --features kube --example roll -- --drain-unless-kernel 6.12.9`
+//! `cargo run -p hcp-nodepool --features kube,kube/ring,kube/rustls-tls --example roll -- --drain-unless-kernel 6.12.9`
 #![expect(clippy::print_stdout, reason = "an example prints")]
 
 // ANCHOR: roll
