@@ -21,7 +21,7 @@ pub(crate) fn cargo(command: &str) -> Run {
 
 /// Like [`cargo`], but for the packages that these arguments select.
 pub(crate) fn cargo_for(packages: impl IntoIterator<Item = String>, command: &str) -> Run {
-    Run::cargo([command, "--all-features"])
+    Run::cargo([command, "--all-features", "--profile=test"])
         .args(packages)
         .env("RUSTC_WORKSPACE_WRAPPER", root().join("xtask/rustc-clippy"))
         .env(LINT_ONLY, "")

@@ -61,6 +61,7 @@ fn beside_the_workspace(program: Program) -> Result<()> {
     let programs = [program, Program::of_samples()?, compiled::dependencies()?];
     Outside::new(&programs, &compiled::profiles()?)?
         .cargo("build", "target")
+        .args(["--profile=test"])
         .env("RUSTC_WRAPPER", root().join("xtask/rustc-check"))
         .show(&format!("fix the errors above, because the lines of {MANUAL} do not work"))
 }
