@@ -21,8 +21,8 @@ const IGNORED: [&str; 4] = ["Freeze for", "Unpin for", "UnwindSafe for", "Struct
 /// Methods of common traits. The line of their `impl` stands for them.
 const IMPLIED: [&str; 5] =
     ["::fmt(&self", "::clone(&self", "::eq(&self", "::serialize<", "::deserialize<"];
-/// The module that only `hcp` uses. No release freezes its items.
-const INTERNAL: &str = "hcp_runbooks::internal";
+/// The modules that only our other crates use. No release freezes their items.
+const INTERNAL: &str = "::internal";
 
 /// Writes the present API to `target/api/`, and compares it with that of the release in `xtask/api/`.
 pub(crate) fn compare() -> Result<()> {

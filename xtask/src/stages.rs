@@ -327,8 +327,11 @@ fn faults(context: &Context) -> Result<Verdict> {
 fn other_etcd(context: &Context, suite: &Suite) -> Result<Verdict> {
     let assets = context.tools.with_pinned_etcd(suite)?;
     let faults = context.run_program(FAULTS, &[], &assets);
-    let backups =
-        context.run_program(ETCD_SERVERS, &["backup::", "restore::", "--skip=azurite"], &assets);
+    let backups = context.run_program(
+        ETCD_SERVERS,
+        &["backup::", "data_directory::", "restore::", "--skip=azurite"],
+        &assets,
+    );
     faults.and(backups)
 }
 
