@@ -293,3 +293,21 @@ async fn neither_a_backup_in_its_middle_nor_an_older_version_hides_a_mass_deleti
         assert_eq!(host.start().await, 100);
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_restored_member_without_later_writes_may_be_of_another_branch() {
+    let mut host = Host::with_keys(3).await;
+    let old = format!("--anew --backup {}", id_in(&host.take()));
+    put(&mut host.etcd, 3..5).await;
+    let continued = host.take();
+    host.wipe();
+    host.start().await;
+    host.heartbeats(9).await;
+    let emptied = host.take();
+    host.wipe();
+    for (backup, is_other) in [(continued, false), (emptied, true)] {
+        host.restore(&old, 0);
+        let plan = host.restore(&format!("--anew --backup {}", id_in(&backup)), 0);
+        assert_eq!(plan.contains("m0 has other data"), is_other);
+    }
+}
