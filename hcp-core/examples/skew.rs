@@ -4,7 +4,7 @@
 
 // ANCHOR: check
 use std::error::Error;
-use std::io::Write;
+use std::io::{ErrorKind, Write};
 
 use hcp_core::version::check_skew;
 
@@ -28,17 +28,19 @@ pub(crate) fn sample(out: &mut impl Write) -> Result<(), Box<dyn Error>> {
 
 const USAGE: &str = "usage: skew [CONTROL_PLANE NODES], with versions or release images";
 
-fn main() -> Result<(), Box<dyn Error>> {
+fn main() -> Result<std::process::ExitCode, Box<dyn Error>> {
     let arguments: Vec<_> = std::env::args().skip(1).collect();
+    let mut is_allowed = true;
+    let mut text = Vec::new();
     match arguments.as_slice() {
-        [flag] if flag == "--help" => writeln!(std::io::stdout(), "{USAGE}")?,
-        [] => sample(&mut std::io::stdout())?,
-        [control_plane, nodes] => {
-            if !check(control_plane, nodes, &mut std::io::stdout())? {
-                std::process::exit(1);
-            }
-        }
+        [flag] if flag == "--help" || flag == "-h" => writeln!(text, "{USAGE}")?,
+        [] => sample(&mut text)?,
+        [control_plane, nodes] => is_allowed = check(control_plane, nodes, &mut text)?,
         _ => return Err(USAGE.into()),
     }
-    Ok(())
+    // A reader such as `head` may close the pipe early.
+    match std::io::stdout().write_all(&text) {
+        Err(error) if error.kind() != ErrorKind::BrokenPipe => Err(error.into()),
+        _ => Ok(u8::from(!is_allowed).into()),
+    }
 }

@@ -3,7 +3,7 @@
 //! `cargo run -p hcp-etcd --example diagnose`
 
 use std::error::Error;
-use std::io::Write;
+use std::io::{ErrorKind, Write};
 use std::time::Duration;
 
 use hcp_etcd::recovery::{RecoveryPolicy, plan};
@@ -32,10 +32,15 @@ const USAGE: &str = "usage: diagnose (no arguments; diagnoses a recorded etcd)";
 
 fn main() -> Result<(), Box<dyn Error>> {
     let arguments: Vec<_> = std::env::args().skip(1).collect();
+    let mut text = Vec::new();
     match arguments.as_slice() {
-        [flag] if flag == "--help" => writeln!(std::io::stdout(), "{USAGE}")?,
-        [] => sample(&mut std::io::stdout())?,
+        [flag] if flag == "--help" || flag == "-h" => writeln!(text, "{USAGE}")?,
+        [] => sample(&mut text)?,
         _ => return Err(USAGE.into()),
     }
-    Ok(())
+    // A reader such as `head` may close the pipe early.
+    match std::io::stdout().write_all(&text) {
+        Err(error) if error.kind() != ErrorKind::BrokenPipe => Err(error.into()),
+        _ => Ok(()),
+    }
 }

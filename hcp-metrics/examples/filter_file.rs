@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! cargo run -p hcp-metrics --example filter_file -- RULES.yaml PAYLOAD.prom[.gz] OUT.prom [raw] [list NAME]
+//! cargo run -p hcp-metrics --example filter_file -- benches/peers/testdata/seed-kube-apiserver.yaml benches/data/etcd.prom.gz target/kept.prom
 //! ```
 //!
 //! RULES.yaml is a list of rules, a monitor, an SRE configuration or `prometheus.yml`. If it has several lists, name one.
@@ -12,6 +13,7 @@
 #![expect(clippy::print_stdout, reason = "an example prints")]
 
 use std::error::Error;
+use std::io::{ErrorKind, Write as _};
 use std::process::ExitCode;
 
 use hcp_core::input::Input;
@@ -49,8 +51,12 @@ fn filter_file(words: &[&str]) -> Result<ExitCode, Box<dyn Error>> {
 
     let rules = RuleFiles::find(&Input::read([rules])?)?;
     let options = FilterOptions::default().with_compat(compat);
-    print!("{}", rules.select(name)?.filter_to_file(&Payload::open(payload)?, options, out)?);
-    Ok(ExitCode::SUCCESS)
+    let report = rules.select(name)?.filter_to_file(&Payload::open(payload)?, options, out)?;
+    // A reader such as `head` may close the pipe early.
+    match write!(std::io::stdout(), "{report}") {
+        Err(error) if error.kind() != ErrorKind::BrokenPipe => Err(error.into()),
+        _ => Ok(ExitCode::SUCCESS),
+    }
 }
 
 #[test]
