@@ -35,7 +35,8 @@ pub(super) fn dependencies() -> Result<Program> {
 
 /// Turns a line of `cargo tree`, such as `serde v1.0.1 derive,std`, into the keys of a dependency.
 fn dependency(line: &str) -> Option<String> {
-    let line = line.replace(" (proc-macro)", "");
+    // The mark `(*)` follows a package that depends on itself.
+    let line = line.trim_end_matches(" (*)").replace(" (proc-macro)", "");
     let (name, rest) = line.split_once(" v")?;
     let (package, features) = rest.rsplit_once(' ')?;
     let source = match package.split_once(" (") {
