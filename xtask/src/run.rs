@@ -161,6 +161,10 @@ impl Run {
                 // A background process that the program has started may keep the pipe open forever.
                 Err(RecvTimeoutError::Timeout) => {
                     if let Some(status) = child.try_wait()? {
+                        // On a busy machine, the last lines can arrive after the end of the program.
+                        while let Ok(line) = lines.recv_timeout(Duration::from_secs(10)) {
+                            pass_on(&String::from_utf8_lossy(&line));
+                        }
                         return Ok(status);
                     }
                 }
@@ -314,7 +318,8 @@ mod tests {
 
     #[test]
     fn a_watched_program_tells_its_failures_and_may_leave_a_process_behind() {
-        let script = "sleep 5 & echo fine; echo test a ... FAILED >&2; echo why; exit 3";
+        let script =
+            "echo fine; echo test a ... FAILED >&2; (sleep 2; echo why; sleep 20) & exit 3";
         let Ended { output: said, failure, .. } = Run::new("sh").args(["-c", script]).listen();
         assert_eq!(said, "fine\ntest a ... FAILED\nwhy\n");
         assert_eq!(failure.as_deref(), Some("exit status: 3\ntest a ... FAILED\nwhy"));
