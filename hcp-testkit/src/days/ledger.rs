@@ -5,7 +5,7 @@ use std::ops::Index;
 
 use jiff::Timestamp;
 
-use super::{Change, Contents};
+use super::{Change, Contents, Key};
 
 /// The position of a state in the ledger. A later state has a higher position.
 pub(super) type StateId = usize;
@@ -49,6 +49,15 @@ impl Ledger {
     /// Returns a number that no earlier change has used.
     pub(super) const fn fresh_number(&self) -> usize {
         self.states.len()
+    }
+
+    /// Returns `true` if deleting this key would give exactly the keys and the revision of an earlier state.
+    /// After a rollback, that deletion brings the lost data back, but the ledger would record a new branch.
+    pub(super) fn repeats_deletion(&self, key: Key) -> bool {
+        let mut data = self.present().data.clone();
+        data.remove(&key);
+        let revision = self.present().revision + 1;
+        self.find(|known| known.revision == revision && known.data == data).is_some()
     }
 
     pub(super) fn begin_empty(&mut self, now: Timestamp) {

@@ -44,7 +44,9 @@ impl<W: World> Play<'_, W> {
         let key = self.dice.pick(&keys);
         match self.dice.below(5) {
             0 => self.put(self.new_key()),
-            1 if keys.len() >= FIRST_KEYS => self.change(&Change::Delete(only(key))),
+            1 if keys.len() >= FIRST_KEYS && !self.judge.ledger.repeats_deletion(key) => {
+                self.change(&Change::Delete(only(key)))
+            }
             _ => self.put(key),
         }
     }
