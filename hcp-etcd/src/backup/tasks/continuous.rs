@@ -12,6 +12,5 @@ mod recorder;
 mod resume;
 mod session;
 
-#[cfg(feature = "metrics")]
 pub(super) use self::recorder::{PERIODS, usable_period};
 pub use self::recorder::{Recorder, Recording};
