@@ -22,7 +22,7 @@ pub(crate) enum Command {
     Assets,
     /// Repair and restore real etcd members on loopback.
     Demo,
-    /// Run the tests that need no Kubernetes, formatting and clippy.
+    /// Run the tests of the four primitives, formatting and clippy.
     Test(Selection),
     /// Run a benchmark, and write target/bench/NAME.json.
     Bench {
