@@ -65,7 +65,7 @@ pub use obstacle::RepairObstacle;
 pub use repairer::Repairer;
 #[cfg(feature = "backup")]
 pub use restore::{
-    Cancellation, RestorePhase, RestoreProgress, SetRestore, SetRestoreError, SetRestored,
+    Cancellation, Rejoin, RestorePhase, RestoreProgress, SetRestore, SetRestoreError, SetRestored,
     StartObstacle, UnfinishedRestore,
 };
 pub use tunnel::Tunnel;

@@ -13,6 +13,7 @@ mod journal;
 mod observer;
 mod obstacle;
 mod place;
+mod rejoin;
 mod resumption;
 mod spare_claims;
 mod steps;
@@ -33,8 +34,10 @@ use self::helper::Purpose;
 use self::journal::Journal;
 pub use self::journal::RestorePhase;
 use self::observer::Observer;
+use self::obstacle::Obstacle;
 pub use self::obstacle::StartObstacle;
 use self::place::SetPlace;
+pub use self::rejoin::Rejoin;
 use self::survivors::{
     check_members, download, names, other_cluster, patient_revisions, revisions, survivor_among,
 };
@@ -112,8 +115,11 @@ pub struct SetRestored {
     pub diagnosis: Diagnosis,
     /// `true` if an earlier process had given the members their data, so that this run has loaded none.
     pub is_repeated: bool,
-    /// The minority that does not serve, usually for lack of a working node or volume. These members may need a repair.
+    /// The minority that does not serve, usually for lack of a working node or volume.
     pub absent: Vec<MemberName>,
+    /// The way back for the absent members, or `None` if all members serve.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rejoin: Option<Rejoin>,
 }
 
 /// An error of the restore of a `StatefulSet`.
@@ -268,7 +274,9 @@ impl SetRestore {
             has_stopped,
             serves: view.is_majority(answers.len()),
         };
-        plan.stops_first = plan.has_exclusive_volumes()?;
+        if plan.has_exclusive_volumes()? {
+            plan = plan.with_stop_first();
+        }
         let spare = Box::pin(plan.spare_claims(&view)).await?;
         plan.risks.extend(spare.into_risks(&view, has_stopped)?);
         Box::pin(plan.try_helper(&view)).await?;
@@ -281,7 +289,10 @@ impl SetRestore {
     /// Unpacks the data only after the stop, so etcd is down for longer. Use this if a second mount would
     /// disturb a running member, as with `SELinux`. By default, only `ReadWriteOncePod` has this order.
     #[must_use]
-    pub const fn with_stop_first(mut self) -> Self {
+    pub fn with_stop_first(mut self) -> Self {
+        if !self.stops_first && !self.has_stopped {
+            self.risks.push(Obstacle::SpaceUnchecked.describe(&self.set));
+        }
         self.stops_first = true;
         self
     }
@@ -383,7 +394,7 @@ impl fmt::Display for SetRestore {
         if self.stops_first {
             writeln!(
                 f,
-                "The first phase only tries the images. The data are unpacked after the stop, so the free space on the volumes is NOT CHECKED before."
+                "The first phase only tries the images. The data are unpacked after the stop."
             )?;
         }
         write!(
@@ -409,6 +420,9 @@ impl fmt::Display for SetRestored {
                 f,
                 "warning: etcd has to serve without {member}; the cluster does not accept the old data of that member"
             )?;
+        }
+        if let Some(step) = &self.rejoin {
+            writeln!(f, "next, when each member can get a node and a volume: {step}")?;
         }
         self.diagnosis.fmt(f)
     }

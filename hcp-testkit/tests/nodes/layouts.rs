@@ -234,6 +234,8 @@ async fn a_full_volume_does_not_keep_a_stopped_majority_down() {
     let Some(site) = Box::pin(Site::with_small_volumes(PLAIN, &["c"])).await else { return };
     assert!(site.run(RESTORE, 3).contains("KiB free"));
     assert_eq!(values().await, ["bad"; 3]);
+    let plan = RESTORE.replace("--yes", "--dry-run --stop-first -o json");
+    assert!(site.run(&plan, 0).contains("NOT CHECKED"), "the risks lack the free space");
     let said = site.run(&format!("{RESTORE} --stop-first"), 0);
     for words in ["NOT CHECKED", "KiB free", "2 of 3 voters healthy", "restore that backup"] {
         assert!(said.contains(words), "{words}");

@@ -7,7 +7,7 @@ use anyhow::{Result, bail};
 use hcp::etcd::backup::{
     Backup, BackupStore, DataChoice, HostOptions, HostRestore, Moment, RestoreRequest,
 };
-use hcp::etcd::kube::{Cancellation, RepairObstacle, SetRestore};
+use hcp::etcd::kube::{Cancellation, Rejoin, SetRestore};
 use hcp::etcd::{EtcdUrl, MemberName};
 use serde_json::json;
 
@@ -159,18 +159,8 @@ impl Restore {
         }
         let restored = Box::pin(plan.run_with_reports(|report| note(report))).await?;
         output.show(&restored)?;
-        if !restored.absent.is_empty() {
-            // A person may get a missing permission, but no repair knows a start script.
-            let obstacles = etcd.repair_obstacles().await.unwrap_or_default();
-            let next = if obstacles
-                .iter()
-                .all(|found| matches!(found, RepairObstacle::Permission { .. }))
-            {
-                subject.command("repair")
-            } else {
-                "this layout has no repair, so stop the clients, take a backup, and restore that backup to all members".to_owned()
-            };
-            note(format!("next, when each member can get a node and a volume: {next}"));
+        if matches!(restored.rejoin, Some(Rejoin::Repair | Rejoin::Unknown { .. })) {
+            note(format!("the command for the repair: {}", subject.command("repair")));
         }
         if !restored.diagnosis.alarms.is_empty() {
             note(format!("next: {}", subject.command("maintain")));

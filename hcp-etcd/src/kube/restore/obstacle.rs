@@ -58,6 +58,7 @@ pub(super) enum Obstacle {
         claims: Vec<String>,
         volumes: Vec<String>,
     },
+    SpaceUnchecked,
     RollsOut,
     TemplateUnproven,
     /// The controller does not replace a pod of an earlier template that has never got ready.
@@ -122,6 +123,11 @@ impl Obstacle {
                     claims.join(", ")
                 ),
                 "give the set its earlier size first, so that all members are restored; only if the set stays this small, keep those volumes and delete their claims",
+            ),
+            Self::SpaceUnchecked => (
+                "not-checked",
+                "the free space on the volumes is NOT CHECKED before the stop".to_owned(),
+                "make sure that each volume has room for the restored data beside the old data",
             ),
             Self::RollsOut => (
                 "workload-rolls-out",

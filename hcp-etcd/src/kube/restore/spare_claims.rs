@@ -1,5 +1,7 @@
 //! Finds the claims of members that a smaller `replicas` has left behind. A restore does not reach their data.
 
+use std::collections::BTreeSet;
+
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use kube::ResourceExt as _;
 
@@ -20,7 +22,9 @@ impl SetRestore {
         let mut claims = Vec::new();
         let mut volumes = Vec::new();
         let mut were_members = false;
-        for ordinal in USUAL_ORDINALS {
+        let present = view.members.iter().map(|member| member.name.as_str());
+        let saved = self.source.snapshot.members.iter().map(|member| member.name.as_str());
+        for ordinal in ordinals_near(place.name, present.chain(saved)) {
             let pod = format!("{}-{ordinal}", place.name);
             let name = format!("{}-{pod}", template.name_any());
             if view.members.iter().all(|member| member.name != pod)
@@ -39,5 +43,23 @@ impl SetRestore {
             forecast.add(Obstacle::SpareClaims { claims, volumes }, were_members);
         }
         Ok(forecast)
+    }
+}
+
+/// Returns the usual ordinals, and the ordinals around each known member. A set can begin with any ordinal.
+fn ordinals_near<'a>(set: &str, members: impl Iterator<Item = &'a str>) -> BTreeSet<u32> {
+    let reach = u32::from(USUAL_ORDINALS.end);
+    let known = members.filter_map(|name| name.strip_prefix(set)?.strip_prefix('-')?.parse().ok());
+    let around = |ordinal: u32| ordinal.saturating_sub(reach)..ordinal.saturating_add(reach);
+    known.chain([0]).flat_map(around).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn claims_are_searched_around_each_member() {
+        let ordinals = super::ordinals_near("kv", ["kv-100", "kv-b-500", "other"].into_iter());
+        assert!([0, 9, 98, 102].iter().all(|ordinal| ordinals.contains(ordinal)), "{ordinals:?}");
+        assert!(!ordinals.contains(&500));
     }
 }

@@ -12,6 +12,7 @@ use super::journal::{Journal, RestorePhase};
 use super::observer::Observer;
 use super::obstacle::Obstacle;
 use super::place::{SetPlace, logbook_error, words_of};
+use super::rejoin::Rejoin;
 use super::survivors::{names, patient_revisions};
 use super::view::{MemberView, SetView, containers, problem_of};
 use super::waiting::{Attempt, Reporter, RestoreProgress};
@@ -145,7 +146,13 @@ impl Procedure<'_, '_> {
         Box::pin(executor.accept_cluster()).await.map_err(logbook_error)?;
         self.place.set_hands_off(false).await?;
         Journal::delete(self.place).await?;
-        Ok(SetRestored { revision: self.plan.journal.revision, diagnosis, is_repeated, absent })
+        let rejoin = if absent.is_empty() {
+            None
+        } else {
+            Some(Rejoin::of(&Box::pin(self.plan.etcd.repair_obstacles()).await))
+        };
+        let revision = self.plan.journal.revision;
+        Ok(SetRestored { revision, diagnosis, is_repeated, absent, rejoin })
     }
 
     async fn enter(&mut self, phase: RestorePhase) -> Result<(), KubeError> {
