@@ -113,7 +113,7 @@ pub use kube;
 #[cfg(feature = "api")]
 pub use kube_core;
 pub use names::{
-    CAPI_PAUSED, NODE_POOL, NameError, OWN_REPLICAS, control_plane_namespace,
+    CAPI_PAUSED, NODE_POOL, NameError, OWN_REPLICAS, RUN_ANNOTATION, control_plane_namespace,
     unchecked_control_plane_namespace,
 };
 pub use operator::{OPERATOR_NAMESPACE, Operator, OperatorError, SUPPORTED_VERSIONS};

@@ -2,6 +2,9 @@
 
 /// The annotation of a `NodePool` with the number of nodes, if `hcp-nodepool` creates the machines. `HyperShift` does not see them.
 pub const OWN_REPLICAS: &str = "hcp-nodepool/replicas";
+
+/// The annotation with the id of the restore, move or recovery that has created an object.
+pub const RUN_ANNOTATION: &str = "hcp/run";
 /// The node pool of an object: `NAMESPACE/NAME` as an annotation, and the name alone as a label.
 pub const NODE_POOL: &str = "hypershift.openshift.io/nodePool";
 /// The annotation that pauses an object of Cluster API. Its value does not matter.

@@ -132,6 +132,12 @@ pub enum Cause {
     },
     /// A restore has paused the machine, because the restored data lack its Node.
     HeldByRestore,
+    /// A new pool waits for the start of its control plane.
+    #[non_exhaustive]
+    ControlPlane {
+        /// The condition of the pool.
+        message: String,
+    },
 }
 
 impl Rule for Cause {
@@ -164,6 +170,7 @@ impl Rule for Cause {
             Self::NoHost => "no-host",
             Self::HeldByRestore => "held-by-restore",
             Self::PodReturns { .. } => "pod-returns",
+            Self::ControlPlane { .. } => "control-plane",
         }
     }
 
@@ -175,6 +182,9 @@ impl Rule for Cause {
             }
             Self::HeldByRestore => {
                 "when the restore has ended, restart the kubelet, and run `hcpctl remedy release-machines` for the cluster"
+            }
+            Self::ControlPlane { .. } => {
+                "run `hcpctl status` for the cluster, and repair the control plane; the pool needs no change"
             }
             Self::NotStarted => "check that the HyperShift operator runs, and read its log",
             Self::ClusterApiBehind { .. } => {
@@ -243,6 +253,7 @@ impl fmt::Display for Cause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let text = match self {
             Self::Refused { message } => format!("HyperShift has stopped: {message}"),
+            Self::ControlPlane { message } => format!("the control plane is not ready: {message}"),
             Self::Paused { by } => format!("paused by {by}"),
             Self::NotStarted => "HyperShift has not begun to roll out the spec".to_owned(),
             Self::ClusterApiBehind { object } => format!("Cluster API has not reconciled {object}"),

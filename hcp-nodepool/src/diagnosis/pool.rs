@@ -8,7 +8,9 @@ use hcp_core::conditions::names::node_pool_conditions::{
 use hcp_core::conditions::{ConditionStatus, find};
 use hcp_core::pause::RESTORE_HOLD;
 use hcp_core::platform::PlatformType;
-use hcp_core::upgrade::rollout::{Phase, RolloutPolicy, RolloutState, Stuck, pool_rollout};
+use hcp_core::upgrade::rollout::{
+    Phase, RolloutPolicy, RolloutState, Stuck, pool_rollout, waits_for_control_plane,
+};
 use hcp_core::{CAPI_PAUSED, Rule as _};
 use jiff::{SignedDuration, Timestamp};
 use kube_core::{DynamicObject, ResourceExt as _};
@@ -24,7 +26,7 @@ use crate::scale::REPLICAS;
 /// Returns everything that a pool waits for.
 ///
 /// A refusal, a pause, a quota and a failure are stuck at once. The start or update of a machine is stuck after 15 minutes, or an hour on
-/// bare metal. Other waits are stuck after 10 minutes. A wait without a recorded start is stuck when the whole rollout is late.
+/// bare metal. A new control plane gets an hour. Other waits are stuck after 10 minutes. A wait without a recorded start is stuck when the whole rollout is late.
 ///
 /// ```
 /// use hcp_nodepool::diagnosis::{Cause, Observation, diagnose};
@@ -46,7 +48,7 @@ pub fn diagnose(pool: &NodePool, seen: &Observation, now: Timestamp) -> Diagnosi
     let machines = capi::of_pool(&seen.machines, pool);
     let mut holds: Vec<_> =
         machines.iter().flat_map(|machine| of_machine(machine, pool, seen, now)).collect();
-    holds.extend(of_hypershift(&rollout));
+    holds.extend(of_hypershift(&rollout, pool, seen));
     holds.extend(of_cluster_api(pool, seen));
     if holds.is_empty() && rollout != RolloutState::Deleting {
         holds.extend(manual_deletion(pool, seen));
@@ -102,6 +104,9 @@ fn patience(cause: &Cause, pool: &NodePool) -> Option<SignedDuration> {
         Cause::Budget { budgets, .. } if budgets.len() > 1 => 0,
         // The provider takes a free host within seconds.
         Cause::NoHost => 1,
+        Cause::ControlPlane { .. } => {
+            return RolloutPolicy::default().control_plane.try_into().ok();
+        }
         // After 20 minutes, a health check replaces the machine, and the time begins again.
         Cause::Instance { .. } | Cause::Ignition | Cause::NotJoined | Cause::Updating => {
             if is_metal { 60 } else { 15 }
@@ -141,10 +146,16 @@ fn of_machine(
     holds.into_iter().map(named).collect()
 }
 
-fn of_hypershift(rollout: &RolloutState) -> Option<Hold> {
+fn of_hypershift(rollout: &RolloutState, pool: &NodePool, seen: &Observation) -> Option<Hold> {
     let (cause, since) = match rollout {
         RolloutState::Refused(condition) if condition.kind == RECONCILIATION_ACTIVE => {
             (Cause::Paused { by: "spec.pausedUntil of the NodePool".to_owned() }, condition.since())
+        }
+        RolloutState::Refused(condition) if waits_for_control_plane(rollout, pool) => {
+            // A new pool gives an old control plane no more time.
+            let created = seen.clusters.iter().filter_map(|it| Some(it.creation_timestamp()?.0));
+            let since = created.chain(condition.since()).min();
+            (Cause::ControlPlane { message: condition.to_string() }, since)
         }
         RolloutState::Refused(condition) => {
             (Cause::Refused { message: condition.to_string() }, condition.since())

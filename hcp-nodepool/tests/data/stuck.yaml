@@ -93,6 +93,23 @@
   early: stuck
   conditions: {RolloutStalled: "True"}
   change: {NodePool: {metadata: {annotations: {hcp-nodepool/strategy: "{}"}}}}
+# A new pool waits for the control plane, unless that control plane is old, or a move has brought users along.
+- pool: healthy
+  cause: control-plane
+  says: IgnitionEndpointAvailable
+  conditions: {IgnitionEndpointAvailable: "False"}
+  change: {NodePool: {status: {version: null}}}
+- pool: healthy
+  cause: control-plane
+  early: stuck
+  conditions: {IgnitionEndpointAvailable: "False"}
+  change: {NodePool: {status: {version: null}}, Cluster: {metadata: {creationTimestamp: "2026-01-01T00:00:00Z"}}}
+- pool: healthy
+  cause: refused
+  early: stuck
+  conditions: {IgnitionEndpointAvailable: "False"}
+  change: {NodePool: {status: {version: null}, metadata: {annotations: {hcp/run: 0000abcd}}}}
+- {pool: healthy, cause: refused, early: stuck, conditions: {IgnitionEndpointAvailable: "False"}}
 # HyperShift updates in place.
 - pool: budget
   cause: budget

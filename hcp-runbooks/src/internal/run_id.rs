@@ -17,4 +17,4 @@ pub fn run_of(owner: &str) -> Option<&str> {
 }
 
 /// The annotation with the run that has created an object.
-pub const RUN: &str = "hcp/run";
+pub const RUN: &str = hcp_core::RUN_ANNOTATION;

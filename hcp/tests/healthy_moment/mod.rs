@@ -37,6 +37,11 @@ pub(crate) fn wrong_verdict(
     if status.severity() >= Severity::Warning {
         return Some(format!("an alarm at {time}: {status:#}"));
     }
+    // `hcpctl pool status` prints this diagnosis, and fails for a stuck pool.
+    let pools = status.clusters.iter().flat_map(|cluster| &cluster.node_pools);
+    if let Some(stuck) = pools.filter_map(|pool| pool.diagnosis.as_ref()).find(|it| it.is_stuck()) {
+        return Some(format!("a stuck pool at {time}: {stuck}"));
+    }
     let prod = seen.clusters.first()?;
     let mut objects = prod.pools.iter().map(|pool| json!(**pool)).chain([json!(*prod.cluster)]);
     let later = prod.judge(time + SignedDuration::from_hours(24));

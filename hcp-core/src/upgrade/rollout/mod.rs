@@ -20,8 +20,8 @@ use crate::conditions::{Condition, ConditionStatus, Round, find};
 use crate::version::ReleaseVersion;
 
 pub(super) use cluster::loaded_architecture;
-pub use nodes::waits_for_nodes;
 pub(super) use nodes::{has_no_nodes, has_own_nodes, node_versions};
+pub use nodes::{waits_for_control_plane, waits_for_nodes};
 pub(super) use pool::was_healthy;
 pub use state::{Check, Evidence, Outcome, Phase, Rollout, RolloutState, Stuck};
 

@@ -1,12 +1,14 @@
 //! The nodes of a hosted cluster: their versions, and rollouts without any.
 
 use super::{Phase, RolloutState};
-use crate::OWN_REPLICAS;
 use crate::api::{HostedCluster, NodePool};
-use crate::conditions::names::hosted_cluster_conditions::{AVAILABLE, DEGRADED};
+use crate::conditions::names::hosted_cluster_conditions::{
+    AVAILABLE, DEGRADED, IGNITION_ENDPOINT_AVAILABLE,
+};
 use crate::conditions::{ConditionStatus, has_status};
 use crate::platform::PlatformType;
 use crate::version::ReleaseVersion;
+use crate::{OWN_REPLICAS, RUN_ANNOTATION};
 
 /// OpenShift 4.17 contains Kubernetes 1.30, and so on.
 const KUBERNETES_AHEAD: u16 = 13;
@@ -29,6 +31,19 @@ pub fn waits_for_nodes<'a>(
         && has_no_nodes(cluster, pools)
         && is(AVAILABLE, ConditionStatus::True)
         && is(DEGRADED, ConditionStatus::False)
+}
+
+/// Returns `true` if HyperShift refuses a new pool only because its control plane does not run yet.
+///
+/// Each installation passes through this state. A pool that a move or a recovery has created is not new, because that pool has users.
+#[must_use]
+pub fn waits_for_control_plane(state: &RolloutState, pool: &NodePool) -> bool {
+    let RolloutState::Refused(refusal) = state else { return false };
+    let has_moved = pool.metadata.annotations.iter().any(|all| all.contains_key(RUN_ANNOTATION));
+    let needs_control_plane = refusal.kind == IGNITION_ENDPOINT_AVAILABLE
+        || refusal.reason() == "DefaultSGNotReady"
+        || refusal.message().contains("core ignition configs");
+    pool.version().is_empty() && !has_moved && needs_control_plane
 }
 
 /// Returns `true` if no node pool has nodes, and none asks for nodes.

@@ -437,14 +437,8 @@ impl Row {
         let needs_control_plane = needs_etcd
             || matches!(problem.scope, Scope::ControlPlaneOperator | Scope::PoolController)
             || matches!(problem.reason, Reason::AddressDown | Reason::ApiNotReady);
-        // The diagnosis of a pool does not know that its cluster is new.
-        let only_waits = matches!(problem.kind, ProblemKind::StuckPool(_))
-            && self.progress.iter().any(|(scope, work, _)| {
-                *scope == problem.scope && work.activity == Activity::AwaitingControlPlane
-            });
         (self.freshness == Freshness::ApiDown && problem.is_failure())
             || (self.is_starting && needs_control_plane)
-            || only_waits
             || (self.is_deleted && needs_etcd)
     }
 

@@ -4,18 +4,16 @@ use std::time::Duration;
 
 use hcp_core::api::{HostedCluster, NodePool, UpdateHistory};
 use hcp_core::conditions::names::hosted_cluster_conditions::{
-    AVAILABLE, CLUSTER_VERSION_PROGRESSING, CLUSTER_VERSION_RELEASE_ACCEPTED, DEGRADED,
-    IGNITION_ENDPOINT_AVAILABLE, PROGRESSING,
+    AVAILABLE, CLUSTER_VERSION_PROGRESSING, CLUSTER_VERSION_RELEASE_ACCEPTED, DEGRADED, PROGRESSING,
 };
 use hcp_core::conditions::names::node_pool_conditions::{ALL_MACHINES_READY, ALL_NODES_HEALTHY};
 use hcp_core::conditions::{Condition, ConditionStatus, find};
 use hcp_core::jiff::Timestamp;
 use hcp_core::kube::{Resource, ResourceExt as _};
 use hcp_core::platform::PlatformType;
-use hcp_core::upgrade::rollout::{RolloutPolicy, RolloutState};
+use hcp_core::upgrade::rollout::{RolloutPolicy, RolloutState, waits_for_control_plane};
 
 use crate::incidents::words::span;
-use crate::run_id::RUN;
 
 /// The time for a machine to join or to go. After 20 minutes, HyperShift gives up a new machine.
 const MACHINE: Duration = Duration::from_secs(20 * 60);
@@ -97,9 +95,7 @@ impl Work {
             RolloutState::Refused(by) => {
                 let limit = RolloutPolicy::default().control_plane;
                 let since = cluster.map_or_else(|| by.since(), created_at)?;
-                // A pool that a move or a recovery has created has users already.
-                let is_new = pool.version().is_empty() && !pool.annotations().contains_key(RUN);
-                (is_new && awaits_control_plane(by)).then_some(Self::new(
+                waits_for_control_plane(state, pool).then_some(Self::new(
                     Activity::AwaitingControlPlane,
                     Some(since),
                     Some(limit),
@@ -254,13 +250,6 @@ pub(super) fn has_other_size(pool: &NodePool) -> bool {
     pool.spec.platform.kind != PlatformType::None
         && (pool.spec.replicas.is_some_and(|replicas| replicas != ready)
             || bounds.is_some_and(|bounds| !(bounds.min..=bounds.max).contains(&ready)))
-}
-
-/// Returns `true` for a condition of a pool that only the control plane can make good.
-fn awaits_control_plane(condition: &Condition) -> bool {
-    condition.kind == IGNITION_ENDPOINT_AVAILABLE
-        || condition.reason() == "DefaultSGNotReady"
-        || condition.message().contains("core ignition configs")
 }
 
 /// Some operators report progress for ever, so only signs from after the last rollout count.
