@@ -1,6 +1,7 @@
 //! Rolling out a change: which nodes to create, drain, update and delete now.
 
 mod control_plane;
+mod counts;
 mod from_nodes;
 mod plan;
 mod planner;
@@ -13,6 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::drain::Drain;
 
+pub use counts::NodeCounts;
 #[cfg(feature = "kube")]
 pub(crate) use from_nodes::OLD;
 pub(crate) use plan::summary;

@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use serde::Serialize;
 
 use super::rule::few;
-use super::{Observed, RolloutRule};
+use super::{NodeCounts, Observed, RolloutRule};
 
 /// The actions that are due now. Made by [`plan`](super::plan).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -105,7 +105,7 @@ impl Plan {
     pub(crate) fn progress(&self) -> String {
         let Self { pool, revision, wanted, updated, in_service, .. } = self;
         let end = if self.finished { "; finished" } else { "" };
-        format!("{pool}: {updated} of {wanted} nodes run {revision}, {in_service} in service{end}")
+        NodeCounts::encode(pool, revision, [*updated, *wanted, *in_service]) + end
     }
 }
 

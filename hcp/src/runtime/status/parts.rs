@@ -4,7 +4,8 @@ use hcp_core::api::NodePool;
 use hcp_core::conditions::{ConditionStatus, find};
 use hcp_core::upgrade::rollout::RolloutState;
 use hcp_etcd::Report;
-use hcp_nodepool::kube::{PROGRESSING, STALLED};
+use hcp_nodepool::kube::STALLED;
+use hcp_nodepool::rollout::NodeCounts;
 use kube::ResourceExt as _;
 
 use super::words::{or_dash, rollout_word, size};
@@ -47,8 +48,8 @@ impl PoolStatus {
             Some(bounds) => ready.max(count(bounds.min)),
             None => count(pool.spec.replicas.unwrap_or(0)),
         };
-        let (updated, wanted, ready) = match reported_progress(pool) {
-            Some([updated, wanted, ready]) => (Some(updated), wanted, ready),
+        let (updated, wanted, ready) = match NodeCounts::of(pool) {
+            Some(counts) => (Some(counts.updated), counts.wanted, counts.in_service),
             None if state.is_finished() => (Some(ready), wanted, ready),
             None => (nodes_of_new_version(pool), wanted, ready),
         };
@@ -65,15 +66,6 @@ impl PoolStatus {
             diagnosis: None,
         }
     }
-}
-
-/// Reads `workers: 2 of 6 nodes run a1b2, 5 in service`. The controller may run in another process, and has no field for the numbers.
-fn reported_progress(pool: &NodePool) -> Option<[u32; 3]> {
-    let (_, text) = find(pool.conditions(), PROGRESSING)?.message().split_once(": ")?;
-    let (updated, text) = text.split_once(" of ")?;
-    let (wanted, text) = text.split_once(" nodes run ")?;
-    let (_, ready) = text.split_once(" in service")?.0.rsplit_once(", ")?;
-    Some([updated.parse().ok()?, wanted.parse().ok()?, ready.parse().ok()?])
 }
 
 /// Counts the ready nodes with another version than the pool's. A new configuration does not show here.
