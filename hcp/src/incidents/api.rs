@@ -17,7 +17,7 @@ const LIFECYCLE: [&str; 3] = ["shutdown", "poststarthook/", "autoregister-comple
 pub struct FailedApi {
     name: String,
     condition: String,
-    since: Timestamp,
+    since: Option<Timestamp>,
 }
 
 impl FailedApi {
@@ -28,7 +28,7 @@ impl FailedApi {
         Some(Self {
             name: quote(name_of(service)),
             condition: quote_condition(bad),
-            since: time(&bad["lastTransitionTime"]).unwrap_or_default(),
+            since: time(&bad["lastTransitionTime"]),
         })
     }
 
@@ -55,7 +55,8 @@ pub fn judge_readiness(namespace: &str, answer: &str) -> Option<Incident> {
 #[must_use]
 pub fn judge_services(failed: &[FailedApi], has_nodes: bool, now: Timestamp) -> Option<Incident> {
     let counts = |api: &&FailedApi| {
-        now.duration_since(api.since) >= GRACE && (has_nodes || api.name.ends_with(".openshift.io"))
+        api.since.is_none_or(|since| now.duration_since(since) >= GRACE)
+            && (has_nodes || api.name.ends_with(".openshift.io"))
     };
     let failed: Vec<_> = failed.iter().filter(counts).collect();
     let first = failed.first()?;
@@ -64,12 +65,9 @@ pub fn judge_services(failed: &[FailedApi], has_nodes: bool, now: Timestamp) -> 
         first.condition.clone(),
     ];
     let topic = Topic::ApiServices(failed.iter().map(|api| api.group().to_owned()).collect());
-    Some(Incident::new(
-        Reason::ApiService,
-        ObjectName::inside("APIService", &first.name),
-        &lines,
-        topic,
-    ))
+    let object = ObjectName::inside("APIService", &first.name);
+    let since = failed.iter().filter_map(|api| api.since).min();
+    Some(Incident::new(Reason::ApiService, object, &lines, topic).since(since))
 }
 
 /// Reports the error with which the API server fails to read the log of a pod on a ready node.

@@ -187,7 +187,8 @@ fn of_ending(
     } else {
         Reason::CertificateEnding
     };
-    let found = Incident::new(reason, object, &lines, Topic::Certificate { is_paused });
+    let found = Incident::new(reason, object, &lines, Topic::Certificate { is_paused })
+        .since(Some(first.ends).filter(|ends| *ends <= now));
     Some(found.with(others.iter().map(|other| &other.place.name)).then(action))
 }
 
@@ -213,7 +214,7 @@ fn of_outdated(pairs: &[(&Certificate, &Certificate)], now: Timestamp) -> Option
         Reason::CertificateOutdated
     };
     let topic = Topic::Certificate { is_paused: false };
-    let found = Incident::new(reason, old.place.clone(), &lines, topic);
+    let found = Incident::new(reason, old.place.clone(), &lines, topic).since(Some(new.written));
     Some(found.with(pairs.iter().map(|(old, _)| &old.place.name)).then(NextAction::RestartPod))
 }
 

@@ -42,5 +42,6 @@ pub fn judge(namespace: &str, stalled: &[StalledController]) -> Option<Incident>
     });
     let lines: Vec<_> = lines.collect();
     let found = Incident::new(Reason::ControllerStalled, object, &lines, Topic::Other);
-    Some(found.with(stalled.iter().map(|controller| controller.name)))
+    let since = stalled.iter().map(|controller| controller.since).min();
+    Some(found.since(since).with(stalled.iter().map(|controller| controller.name)))
 }

@@ -1,5 +1,7 @@
 //! A pod of the control plane is killed, loops, is not ready, or cannot be scheduled, pulled or started.
 
+#[cfg(feature = "dump")]
+mod last_line;
 mod root;
 mod state;
 mod trouble;

@@ -64,7 +64,8 @@ pub fn judge(requests: &[Value], now: Timestamp) -> Option<Incident> {
             .to_owned(),
     );
     let object = ObjectName::inside("CertificateSigningRequest", name);
-    Some(Incident::new(Reason::PendingCsr, object, &lines, Topic::Requests))
+    let since = waiting.iter().map(|(.., since)| *since).min();
+    Some(Incident::new(Reason::PendingCsr, object, &lines, Topic::Requests).since(since))
 }
 
 /// A new node asks as the bootstrap user, so only the subject of its request has its name.

@@ -185,7 +185,7 @@ impl StatusQuery {
         });
         stream::iter(looks.collect::<Vec<_>>()).for_each_concurrent(PARALLEL, |look| look).await;
         // After the probes, so that the pod of a member that was just ending is known.
-        let pods = pods(client, &fleet.clusters, around.operators.hypershift_is_down).await;
+        let pods = pods(client, &fleet.clusters, around.operators.hypershift.is_some()).await;
         fleet.set_pods(&pods);
         if let Some(pods) = pods.get() {
             let troubled = pods.troubled(fleet.clusters.iter().map(|seen| &seen.cluster));

@@ -3,6 +3,8 @@
 use hcp_core::jiff::{SignedDuration, Timestamp};
 use hcp_core::k8s_openapi::api::core::v1::{ContainerStatus, Pod};
 
+#[cfg(feature = "dump")]
+use super::last_line::last_line;
 use crate::incidents::words::quote;
 
 /// The time for which the last exit of a container can matter.
@@ -217,15 +219,6 @@ impl Exit {
     pub(super) fn is_within(&self, time: SignedDuration, now: Timestamp) -> bool {
         self.at.is_none_or(|at| now.duration_since(at) < time)
     }
-}
-
-/// Returns the panic or the last sentence of a termination message, which is the end of a log.
-#[cfg(feature = "dump")]
-fn last_line(message: &str) -> Option<String> {
-    let message = crate::dump::redact::text(message);
-    let panic = message.lines().find(|line| line.starts_with("panic: "));
-    // A line without a space may be a part of a key whose beginning and end were cut off.
-    panic.or_else(|| message.lines().rfind(|line| line.trim().contains(' '))).map(quote)
 }
 
 /// A log may have secrets, and only the feature `dump` can remove them.

@@ -14,7 +14,7 @@ use super::inside;
 use super::side::{LACKING, Side, lacking, typed};
 use crate::incidents::evidence::Warnings;
 use crate::incidents::placement::Nodes;
-use crate::incidents::words::{condition, some_of, text};
+use crate::incidents::words::{condition, some_of, text, time};
 use crate::pool_diagnosis::redacted;
 use crate::runtime::cluster::Cluster;
 use crate::runtime::status::fleet::{NotablePods, Surroundings};
@@ -22,7 +22,7 @@ use crate::runtime::status::observation::Details;
 use crate::runtime::status::places::Places;
 use crate::runtime::status::problem::{Problem, Scope};
 use crate::runtime::status::retries::Retry;
-use crate::runtime::status::workloads::Operators;
+use crate::runtime::status::workloads::{Downtime, Operators};
 use crate::runtime::status::{ClusterObservation, FleetObservation, Part, Seen, objects};
 
 pub(super) fn observe(contents: &Contents, now: Timestamp) -> FleetObservation {
@@ -102,12 +102,15 @@ fn add_control_plane(seen: &mut ClusterObservation, contents: &Contents) {
     }
     seen.reports.lacks_pools = seen.pools.is_empty() && !contents.has_all_pools(plane);
     // The status of the HostedCluster is only a copy, and stays behind if its update is refused.
-    seen.reports.api_is_stopped |= objects::should_serve(&seen.cluster)
+    if objects::should_serve(&seen.cluster)
         && side.get("Deployment", plane, "kube-apiserver").is_none()
-        && side.within("HostedControlPlane", plane).any(|found| {
-            condition(&found.value(), "KubeAPIServerAvailable")
-                .is_some_and(|api| api["status"] == "False")
+    {
+        seen.reports.api_downtime = side.within("HostedControlPlane", plane).find_map(|found| {
+            let object = found.value();
+            let api = condition(&object, "KubeAPIServerAvailable")?;
+            (api["status"] == "False").then(|| Downtime { since: time(&api["lastTransitionTime"]) })
         });
+    }
     if let Some(saved) = contents.etcd.get(plane) {
         saved.add_to(seen, LACKING);
     }

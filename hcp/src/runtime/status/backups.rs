@@ -34,8 +34,10 @@ pub(crate) fn of_backups(
         .and_then(Backup::open_deletion)
         .map(ToString::to_string)
         .map(problem(Reason::MassDeletion));
+    let first_missed = schedule.zip(newest.filter(|newest| newest.has_time()));
+    let first_missed = first_missed.map(|(schedule, newest)| schedule.next(newest.time));
     missing
-        .map(problem(Reason::BackupMissing))
+        .map(|text| problem(Reason::BackupMissing)(text).since(first_missed))
         .into_iter()
         .chain(incomplete)
         .chain(deletion)
@@ -61,9 +63,8 @@ pub(crate) fn of_recording(
     let why =
         recording.problem.as_ref().map(|error| format!(": {}", crate::causes::causes(&**error)));
     let text = format!("{}{}", recorded_until(recording, now), why.unwrap_or_default());
-    recording
-        .is_behind(since, now)
-        .then(|| Problem::finding(Scope::Backup, text).because(Reason::RecordingBehind))
+    let found = Problem::finding(Scope::Backup, text).because(Reason::RecordingBehind);
+    recording.is_behind(since, now).then(|| found.since(recording.proved.or(Some(since))))
 }
 
 pub(crate) fn recorded_until(recording: &Recording, now: Timestamp) -> String {

@@ -100,10 +100,11 @@ impl FleetObservation {
             seen.nodes = around.nodes.clone();
             seen.reports.volumes = around.volumes.clone();
             seen.reports.freshness = freshness;
-            seen.reports.operator_is_down = around.operators.unattended.contains(&control_plane);
+            seen.reports.operator_downtime =
+                around.operators.unattended.get(&control_plane).copied();
             seen.reports.rollout_loops = around.operators.loops_in(&control_plane);
-            seen.reports.api_is_stopped =
-                should_serve && around.operators.stopped_apis.contains(&control_plane);
+            seen.reports.api_downtime =
+                around.operators.stopped_apis.get(&control_plane).copied().filter(|_| should_serve);
             seen
         });
         let clusters = clusters.collect();
@@ -197,7 +198,8 @@ impl FleetObservation {
             if let Some(pod) = pods::of_namespace(around, &self.operator_pods, false, now).pop() {
                 problem.text = format!("{}\n{}", problem.text, pod.message);
                 problem.waiter = pod.waiter;
-                problem = problem.at(pod.object, pod.next_action).since(pod.since);
+                problem.since = problem.since.or(pod.since);
+                problem = problem.at(pod.object, pod.next_action);
             }
         }
         let mut status = problem.status(

@@ -142,16 +142,17 @@ impl ClusterObservation {
         let is_replaced = !row.progress.is_empty()
             && own.peek().is_some()
             && own.all(|pod| pod.is_being_replaced(now));
-        if reports.operator_is_down && is_replaced {
+        if reports.operator_downtime.is_some() && is_replaced {
             row.lacks_evidence = true;
             row.status.notices.push(StatusNotice::new(
                 "progress",
                 "the pod of the control-plane operator is being replaced",
             ));
-        } else if reports.operator_is_down {
-            row.problems.push(objects::unattended(plane));
+        } else if let Some(downtime) = reports.operator_downtime {
+            row.problems.push(objects::unattended(plane).since(downtime.since));
         }
-        row.problems.extend(reports.api_is_stopped.then(|| objects::stopped_api(plane)));
+        row.problems
+            .extend(reports.api_downtime.map(|it| objects::stopped_api(plane).since(it.since)));
         if reports.lacks_backup_rule {
             row.status.notices.push(StatusNotice::new("no-backup-rule", "no backup rule matches"));
         }

@@ -19,7 +19,7 @@ use super::problem::Problem;
 use super::retries::Retry;
 use super::row::{EtcdWatch, Freshness};
 use super::unfinished_run::UnfinishedRun;
-use super::workloads::RolloutLoop;
+use super::workloads::{Downtime, RolloutLoop};
 use super::{ActionStatus, EtcdUsage, NotChecked, Seen, UserView};
 use crate::incidents::address::Answer;
 use crate::incidents::certificates::Certificate;
@@ -111,11 +111,10 @@ pub(crate) struct VolumeSpace {
 
 /// The results of this process's own work for a cluster.
 #[derive(Clone, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "independent facts about the cluster")]
 pub(crate) struct Reports {
     pub(crate) freshness: Freshness,
-    pub(crate) operator_is_down: bool,
-    pub(crate) api_is_stopped: bool,
+    pub(crate) operator_downtime: Option<Downtime>,
+    pub(crate) api_downtime: Option<Downtime>,
     /// The places of the objects, if they were read from files.
     pub(crate) places: Option<Places>,
     pub(crate) rollout_loops: Vec<RolloutLoop>,

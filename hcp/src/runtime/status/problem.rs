@@ -229,7 +229,7 @@ impl Problem {
         self.facts.contains(&fact)
     }
 
-    pub(super) const fn since(mut self, since: Option<Timestamp>) -> Self {
+    pub(crate) const fn since(mut self, since: Option<Timestamp>) -> Self {
         self.since = since;
         self
     }

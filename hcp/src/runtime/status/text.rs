@@ -171,6 +171,7 @@ impl fmt::Display for ProblemStatus {
             Printable::new(&self.headline)
         )?;
         quote(f, &self.message)?;
+        self.since.iter().try_for_each(|since| writeln!(f, "  since: {since:.0}"))?;
         self.object.iter().try_for_each(|object| writeln!(f, "  object: {object}"))?;
         self.command
             .iter()

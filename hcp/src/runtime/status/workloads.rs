@@ -1,6 +1,6 @@
 //! [`Operators`]: the facts in the Deployments of a management cluster, live or from files.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use hcp_core::OPERATOR_NAMESPACE;
 use hcp_core::jiff::{SignedDuration, Timestamp};
@@ -23,12 +23,19 @@ const RECENT: SignedDuration = SignedDuration::from_mins(10);
 /// The operators without a ready pod. The conditions that they write keep their last values.
 #[derive(Default)]
 pub(crate) struct Operators {
-    pub(crate) hypershift_is_down: bool,
+    pub(crate) hypershift: Option<Downtime>,
     /// The control-plane namespaces whose operator does not run.
-    pub(crate) unattended: BTreeSet<String>,
+    pub(crate) unattended: BTreeMap<String, Downtime>,
     /// The namespaces whose API server does not run.
-    pub(crate) stopped_apis: BTreeSet<String>,
+    pub(crate) stopped_apis: BTreeMap<String, Downtime>,
     loops: Vec<RolloutLoop>,
+}
+
+/// The time without a ready pod.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Downtime {
+    /// `None` if no condition records the beginning.
+    pub(crate) since: Option<Timestamp>,
 }
 
 /// A Deployment with far more rollouts than upgrades explain. Its pods are ready all the time.
@@ -81,12 +88,16 @@ struct Template {
 #[serde(default, rename_all = "camelCase")]
 struct Status {
     ready_replicas: i32,
-    conditions: Vec<Update>,
+    conditions: Vec<Condition>,
 }
 
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct Update {
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Condition {
+    #[serde(rename = "type")]
+    kind: String,
+    status: String,
+    last_transition_time: Option<Timestamp>,
     last_update_time: Option<Timestamp>,
 }
 
@@ -95,11 +106,15 @@ impl Operators {
     pub(crate) fn of(all: &[Workload], is_complete: bool) -> Self {
         let [operator, of_control_plane, api] =
             NAMES.map(|name| all.iter().filter(move |found| found.metadata.name == name));
-        let mut hypershift = operator.filter(|found| found.is_hypershift()).peekable();
-        let if_down = |found: &Workload| found.is_down().then(|| found.metadata.namespace.clone());
+        let downtimes: Option<Vec<_>> =
+            operator.filter(|found| found.is_hypershift()).map(Workload::downtime).collect();
+        let if_down = |found: &Workload| {
+            found.downtime().map(|time| (found.metadata.namespace.clone(), time))
+        };
         Self {
-            hypershift_is_down: (is_complete || hypershift.peek().is_some())
-                && hypershift.all(Workload::is_down),
+            hypershift: downtimes
+                .filter(|all| is_complete || !all.is_empty())
+                .map(|all| Downtime { since: all.iter().filter_map(|time| time.since).max() }),
             unattended: of_control_plane.filter_map(if_down).collect(),
             stopped_apis: api.filter_map(if_down).collect(),
             loops: all.iter().filter_map(RolloutLoop::of).collect(),
@@ -112,11 +127,11 @@ impl Operators {
     }
 
     pub(super) fn problem(&self) -> Option<Problem> {
-        self.hypershift_is_down.then(|| {
+        self.hypershift.map(|downtime| {
             let text = format!(
                 "has no ready pod, so the conditions of all clusters are out of date; repair Deployment {OPERATOR_NAMESPACE}/operator"
             );
-            Problem::failure(Scope::HyperShiftOperator, text)
+            Problem::failure(Scope::HyperShiftOperator, text).since(downtime.since)
         })
     }
 }
@@ -157,7 +172,10 @@ impl Workload {
             || self.spec.template.metadata.labels.iter().any(|all| all.contains_key(COMPONENT))
     }
 
-    const fn is_down(&self) -> bool {
-        self.status.ready_replicas == 0
+    fn downtime(&self) -> Option<Downtime> {
+        let mut conditions = self.status.conditions.iter();
+        let unavailable = conditions.find(|it| it.kind == "Available" && it.status == "False");
+        let since = unavailable.and_then(|condition| condition.last_transition_time);
+        (self.status.ready_replicas == 0).then_some(Downtime { since })
     }
 }

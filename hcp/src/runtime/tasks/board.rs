@@ -9,9 +9,9 @@ use hcp_core::api::{HostedCluster, NodePool};
 use hcp_core::jiff::Timestamp;
 use hcp_core::kube::runtime::reflector::{ObjectRef, Store};
 use hcp_core::kube::runtime::watcher::Event;
-use hcp_etcd::Report;
 use hcp_etcd::backup::{Backup, BackupError, DrillState, Recording, Schedule};
 use hcp_etcd::kube::Repairer;
+use hcp_etcd::{Clock as _, Report, SystemClock};
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use tokio::sync::watch::Receiver;
 
@@ -39,9 +39,9 @@ pub(crate) struct Board {
     rules: Rules,
 }
 
-/// The problem of each task that does not work.
+/// The problem of each task that does not work, and the time of the first failure in a row.
 #[derive(Default)]
-struct Failures(BTreeMap<Scope, String>);
+struct Failures(BTreeMap<Scope, (String, Timestamp)>);
 
 /// The reports of one cluster's tasks.
 #[derive(Default)]
@@ -71,16 +71,19 @@ pub(crate) struct Notes {
 
 impl Failures {
     fn set(&mut self, scope: &Scope, problem: Option<String>) {
-        match problem {
-            Some(problem) => drop(self.0.insert(scope.clone(), problem)),
-            None => drop(self.0.remove(scope)),
+        let earlier = self.0.remove(scope);
+        if let Some(problem) = problem {
+            let since = earlier.map_or_else(|| SystemClock.now(), |(_, since)| since);
+            self.0.insert(scope.clone(), (problem, since));
         }
     }
 
     /// Returns the problems in alphabetical order.
     fn problems(&self) -> Vec<Problem> {
-        let mut problems: Vec<_> =
-            self.0.iter().map(|(scope, text)| Problem::failure(scope.clone(), text)).collect();
+        let problems = self.0.iter().map(|(scope, (text, since))| {
+            Problem::failure(scope.clone(), text).since(Some(*since))
+        });
+        let mut problems: Vec<_> = problems.collect();
         problems.sort_by_cached_key(|problem| problem.scope.to_string());
         problems
     }

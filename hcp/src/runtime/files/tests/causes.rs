@@ -32,16 +32,37 @@ fn event([kind, namespace, name]: [&str; 3], reason: &str, message: &str) -> Val
 
 #[test]
 fn a_loop_has_its_last_message_without_secrets() {
+    // The kubelet keeps the last 2,048 bytes of a log, and cuts the end off in a pod with many containers.
+    let without_start = format!("{:.<2047}\n", "hunter2@db:5432: connection refused");
+    let without_end = format!("{:.<1507}\nno way to https://me:hunter2", "start");
+    let mut wrong = Vec::new();
     for (log, expected) in [
         ("first line\nno way to https://me:hunter2@proxy\n", "last message: no way to"),
         ("panic: nil map\n\tmain.go:7 +0x1d\n", "last message: panic: nil map"),
         ("MIIhunter2\nMIIhunter2", "crash loop"),
+        ("cannot apply this\nstringData:\n  admin: hunter2\n", "last message: cannot apply this"),
+        ("bad settings\npasswords:\n- hunter2\n", "last message: bad settings"),
+        ("  admin: hunter2\n  guest: hunter2\n", "crash loop"),
+        (&without_start, "crash loop"),
+        (&without_end, "last message: no way to"),
+        (
+            "Error: no such flag\nUsage:\n  run [flags]\n\nGlobal Flags:\n  -v int\n",
+            "e: Error: no such",
+        ),
+        (
+            "F0103 10:00:00.1 1 run.go:7] no key\ngoroutine 1 [running]:\nmain.run(0x1, 0x2)\n",
+            "] no key",
+        ),
+        ("Error: first try\nthe last try has failed\n", "last message: the last try"),
     ] {
         let mut container = looping(9);
         container["lastState"]["terminated"]["message"] = log.into();
         let found = only(problems(|_| (), POD, &[of_kind("Pod", pod("router", 60, container))]));
-        assert!(found.message.contains(expected) && !found.message.contains("hunter2"), "{found}");
+        if !found.message.contains(expected) || found.message.contains("hunter2") {
+            wrong.push(found.message);
+        }
     }
+    assert!(wrong.is_empty(), "{wrong:#?}");
 }
 
 #[test]
@@ -144,4 +165,38 @@ fn a_deployment_that_is_rolled_out_again_and_again_is_a_problem() {
         });
         assert_eq!(problems(|_| (), POD, &[deployment]).len(), count, "{revision} {days} {last}");
     }
+}
+
+#[test]
+fn a_problem_has_the_age_that_its_objects_record() {
+    let down = |namespace: &str, name: &str| {
+        let mut deployment = json!({ "kind": "Deployment", "metadata": { "namespace": namespace, "name": name }, "status": { "conditions": [] } });
+        report(&mut deployment, "Available False MinimumReplicasUnavailable", 40);
+        deployment
+    };
+    let mut api = json!({ "kind": "APIService", "metadata": { "name": "v1.route.openshift.io" }, "status": { "conditions": [] } });
+    report(&mut api, "Available False MissingEndpoints", 40);
+    let spec =
+        json!({ "signerName": "kubernetes.io/kubelet-serving", "username": "system:node:a" });
+    let metadata = json!({ "name": "csr-1", "creationTimestamp": minutes_ago(40) });
+    let request =
+        json!({ "kind": "CertificateSigningRequest", "metadata": metadata, "spec": spec });
+    let mut wrong = Vec::new();
+    for (file, object) in [
+        (POD, down("clusters-prod", "kube-apiserver")),
+        (POD, down("clusters-prod", "control-plane-operator")),
+        (POD, down("hypershift", "operator")),
+        (INSIDE, api),
+        (INSIDE, request),
+    ] {
+        let files = [("timestamp", TIMES), (CLUSTER, &prod(|_| ())), (file, &list(&[object]))];
+        let mut fleet = judged(&archive("", &files)).unwrap();
+        fleet.problems.append(&mut fleet.clusters[0].problems);
+        let found = only(fleet.problems);
+        let since = minutes_ago(40);
+        if found.since != Some(since) || !found.to_string().contains(&format!("since: {since}")) {
+            wrong.push(found.headline);
+        }
+    }
+    assert!(wrong.is_empty(), "{wrong:#?}");
 }

@@ -101,6 +101,8 @@ pub(super) fn card(
                 (badge(tone, problem.severity.name())) (subject) span.muted title=[problem.reason.alert()] { (problem.reason) }
                 @if let Some(since) = problem.since {
                     time.muted.next datetime=(since) title={ "since " (since.strftime("%F %T UTC")) } { "for " (span(now.duration_since(since).as_mins().max(0))) }
+                } @else {
+                    span.muted.next title="No object records the beginning of this problem" { "age unknown" }
                 }
             }
             h3 { (problem.headline) }
