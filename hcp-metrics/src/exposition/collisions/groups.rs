@@ -54,7 +54,8 @@ impl Groups {
         Some(mask | (u64::from(sum) * SUM) | (u64::from(count) * COUNT))
     }
 
-    /// Records series of a group and returns `true` if all are new. Returns `None` if there is no room.
+    /// Adds the series in `bits` to the group with this hash. Returns `false` if one of these series was seen before,
+    /// and `None` if the table has no room for another group.
     #[inline(always)]
     pub(super) fn insert(&mut self, hash: u64, bits: u64) -> Option<bool> {
         let is_full = self.masks.len() >= MOST_GROUPS;
