@@ -91,7 +91,7 @@ static TEMPLATE: LazyLock<Regex> = LazyLock::new(|| {
 });
 
 /// The forms of secrets in a text, in the order in which they are looked for.
-static RULES: LazyLock<[Rule; 17]> = LazyLock::new(|| {
+static RULES: LazyLock<[Rule; 19]> = LazyLock::new(|| {
     let key = r"[A-Z0-9 %+]*PRIVATE(?: |%20|\+)KEY(?:(?: |%20|\+)BLOCK)?-----";
     let private_key = format!("(?s)-----BEGIN{key}.*?(?:-----END{key}|$)");
     // Tokens are ASCII. With `\w`, each repetition would copy an automaton for all of Unicode.
@@ -123,6 +123,11 @@ static RULES: LazyLock<[Rule; 17]> = LazyLock::new(|| {
             REDACTED.to_owned()
         }),
         (regex(known_tokens), |_| REDACTED.to_owned()),
+        // Go refuses a URL whose password has a special character. The error repeats parts of the password, also without the `@`.
+        (regex(r#"(\bparse \\*"\w+://[^:/"]*:)[^"]*?((?:@[^"@]*?)?\\*": )"#), |found| {
+            format!("{}{REDACTED}{}", &found[1], &found[2])
+        }),
+        (regex(r#"(\binvalid (?:port \\*":|URL escape \\*"))([^"\\]+)"#), second),
         (regex(user), |_| format!("://{REDACTED}@")),
         // The address of a database as MySQL's drivers write it.
         (regex(r#":[^\s:"']+@(tcp|unix)\("#), |found| format!(":{REDACTED}@{}(", &found[1])),

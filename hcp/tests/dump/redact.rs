@@ -493,6 +493,12 @@ fn a_log_keeps_no_secret_in_yaml_or_in_bytes() {
         r#"got {"X-Api-Key":["x75"],"password":{"value":"x75"}} url.Values{"password":[]string{"x75"}}"#,
         r#"set password = """x75""", adminPass=x75 DB_PASSWORD2=x75"#,
         "bindpw x75",
+        // Go repeats the part of a password before a special character.
+        r#"parse "http://me:x75/a@proxy:3128": invalid port ":x75" after host"#,
+        r#"parse "http://me:x75": invalid port ":x75" after host"#,
+        r#"{"error":"parse \"http://me:x75\": invalid port \":x75\" after host"}"#,
+        r#"parse "http://me:a%75z@proxy:3128": invalid URL escape "%75z""#,
+        r#"parse "http://me:x75 x75@proxy:3128": net/url: invalid userinfo"#,
         "password: |",
         "  x75",
         "stringData:",
