@@ -13,6 +13,8 @@ use crate::conditions::names::reasons::SECRET_NOT_FOUND;
 pub(super) const RISKS: [&str; 3] = [ETCD_AVAILABLE, "ValidAWSKMSConfig", "ValidAzureKMSConfig"];
 
 pub(super) const WAIT_FOR_ETCD: &str = "wait until etcd is repaired, then take a backup";
+const RESTORE_OIDC: &str =
+    "restore the OIDC documents and the identity provider, which operators need";
 
 /// Returns the severity of a condition for an upgrade, and the remedy, or `None` if the condition shows no problem.
 ///
@@ -51,8 +53,10 @@ pub fn obstacle(condition: &Condition) -> Option<(Severity, &'static str)> {
         ("ControlPlaneConnectionAvailable" | "DataPlaneConnectionAvailable", False) => {
             (Warning, "repair the network between the control plane and the nodes")
         }
-        ("ValidAWSIdentityProvider" | "ValidOIDCConfiguration", False) => {
-            (Warning, "restore the OIDC documents and the identity provider, which operators need")
+        ("ValidAWSIdentityProvider" | "ValidOIDCConfiguration", False) => (Warning, RESTORE_OIDC),
+        // The operator takes this answer of AWS for a passing error, but AWS gives it for a deleted provider.
+        ("ValidAWSIdentityProvider", Unknown) if condition.message() == "InvalidIdentityToken" => {
+            (Warning, RESTORE_OIDC)
         }
         (KUBE_API_SERVER_AVAILABLE, False) => {
             (Warning, "find out why the API server does not answer")

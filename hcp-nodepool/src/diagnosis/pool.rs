@@ -152,7 +152,7 @@ fn of_hypershift(rollout: &RolloutState, pool: &NodePool, seen: &Observation) ->
             (Cause::Paused { by: "spec.pausedUntil of the NodePool".to_owned() }, condition.since())
         }
         RolloutState::Refused(condition) if waits_for_control_plane(rollout, pool) => {
-            // A new pool gives an old control plane no more time.
+            // The deadline counts from the creation of the cluster, also for a pool that was added later.
             let created = seen.clusters.iter().filter_map(|it| Some(it.creation_timestamp()?.0));
             let since = created.chain(condition.since()).min();
             (Cause::ControlPlane { message: condition.to_string() }, since)

@@ -185,12 +185,19 @@ impl<'a> Facts<'a> {
         } else if let Some(condition) =
             self.unhealthy().filter(|_| machines == Outcome::No || nodes == Outcome::No)
         {
-            let since = condition.since();
+            let since = condition.since().max(self.left_zero_at());
             (RolloutState::Unhealthy(condition), since)
         } else {
             (RolloutState::Unproven, None)
         };
         state.in_time(since, (policy, now), why)
+    }
+
+    /// Returns the time at which a pool without nodes began to wait for machines. The conditions about
+    /// machines and nodes are `False` in an empty pool too, so they are older than the first machine.
+    fn left_zero_at(&self) -> Option<Timestamp> {
+        let has_nodes = self.pool.status.as_ref().and_then(|status| status.replicas) > Some(0);
+        self.conditions.refusing("Ready").filter(|_| !has_nodes)?.since()
     }
 
     /// Returns the condition of a failed in-place upgrade.

@@ -145,6 +145,13 @@ cases:
     expect: {state: stuck, phase: unhealthy}
     why: AllNodesHealthy
 
+  - name: a pool that comes back from zero has had False conditions since it became empty
+    merge: {status: {replicas: 0}}
+    conditions:
+      AllNodesHealthy: {status: "False", reason: NodeProvisioning, lastTransitionTime: "2026-03-01T02:00:00Z"}
+      Ready: {status: "False", reason: WaitingForAvailableMachines, lastTransitionTime: "2026-03-01T11:57:00Z"}
+    expect: {state: unhealthy, type: AllNodesHealthy}
+
   - name: the version is not the one that somebody asked for
     target: 4.16.3
     expect: {state: not-started}
