@@ -26,7 +26,7 @@ pub(crate) struct NodeFault {
     pub(super) text: String,
     /// The time from which this is a problem by itself.
     due: Timestamp,
-    since: Option<Timestamp>,
+    pub(super) since: Option<Timestamp>,
     /// `true` if its kubelet does not report at all.
     is_silent: bool,
 }

@@ -151,6 +151,7 @@ fn incident(
     let names = |troubles: &[Trouble<'_>]| some_of(troubles.iter().map(|other| &other.pod.name));
     let root = around.root(first, group);
     let is_missing = root.as_ref().is_some_and(|root| root.is_missing);
+    let since = first.pod.unready_since().or_else(|| root.as_ref()?.since);
     let (root, line) = root.map(|root| (root.object, root.line)).unzip();
     let mut lines = Vec::from_iter(line);
     lines.push(format!("{} {}", first.pod.name, first.text));
@@ -183,7 +184,6 @@ fn incident(
     let waiter = is_missing.then(|| object.clone());
     let is_refused_pull =
         around.failed_pull(first).is_some_and(|(_, evidence)| is_refused_pull(&evidence));
-    let since = first.pod.unready_since();
     let found = Incident::new(Reason::PodFailing, root.unwrap_or(object), &lines, topic);
     Some(Incident { shared_cause, since, waiter, is_refused_pull, ..found.then(action) })
 }

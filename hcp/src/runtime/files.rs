@@ -17,7 +17,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use hcp_core::jiff::Timestamp;
-
+use hcp_etcd::{Clock as _, SystemClock};
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
@@ -113,7 +113,8 @@ impl DumpFiles {
         }
         let read = || {
             let contents = Folders::join(inputs);
-            let (time, is_known, notice) = contents.time(given)?;
+            let saved = paths.iter().map(|path| saved_by(path)).max().unwrap_or_default();
+            let (time, is_known, notice) = contents.time(given, saved)?;
             let mut observation = management::observe(&contents, time);
             for seen in &mut observation.clusters {
                 seen.reports.lacks_time = !is_known;
@@ -141,4 +142,11 @@ impl DumpFiles {
     pub async fn serve(self, listener: TcpListener, stop: CancellationToken) {
         admin::serve(listener, Routes::Files(self.judge().into()).into(), stop).await;
     }
+}
+
+/// Returns the time of the last write to a file. For a folder or a pipe, only the present is an upper limit.
+fn saved_by(path: &Path) -> Timestamp {
+    let file = path.metadata().ok().filter(|found| found.is_file() && path != Path::new("-"));
+    let written = file.and_then(|file| file.modified().ok()?.try_into().ok());
+    written.unwrap_or_else(|| SystemClock.now())
 }

@@ -21,6 +21,7 @@ pub(crate) mod operands;
 mod parts;
 pub(crate) mod places;
 pub(crate) mod problem;
+mod restart;
 pub(crate) mod retries;
 pub(crate) mod row;
 pub(crate) mod rules;

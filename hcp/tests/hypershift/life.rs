@@ -108,9 +108,29 @@ async fn live(bed: &Bed, stage: &Cell<&str>) {
         }
     }
     settle(bed).await;
+    eprintln!("stage: restart");
+    stage.set("restart");
+    restart(bed).await;
+    settle(bed).await;
     stage.set("delete");
     bed.roots("HostedCluster").delete("prod", &DeleteParams::default()).await.unwrap();
     settle(bed).await;
+}
+
+/// Restarts the control plane as HyperShift's documentation says, and waits for the new pods of etcd and the API.
+async fn restart(bed: &Bed) {
+    const DATE: &str = "hypershift.openshift.io/restart-date";
+    let patch =
+        json!({ "metadata": { "annotations": { DATE: format!("{:.0}", SystemClock.now()) } } });
+    merge(&bed.roots("HostedCluster"), "prod", patch).await;
+    let is_old = |pod: &Value| {
+        let metadata = &pod["metadata"];
+        ["etcd", "kube-apiserver"].contains(&metadata["labels"]["app"].as_str().unwrap_or_default())
+            && metadata["annotations"][DATE].is_null()
+    };
+    while objects(bed, &[[CONTROL_PLANE, "v1", "Pod", ""]]).await.iter().any(is_old) {
+        sleep(PERIOD).await;
+    }
 }
 
 /// The time limit is that of the journey.

@@ -1,11 +1,11 @@
 //! Follows a failing pod to the deepest broken object: its node, claim, storage, image or Secret.
 
-use hcp_core::jiff::SignedDuration;
+use hcp_core::jiff::{SignedDuration, Timestamp};
 
 use super::trouble::{Kind, Trouble};
 use crate::incidents::ObjectName;
 use crate::incidents::evidence::{Warning, Warnings};
-use crate::incidents::nodes::FaultKind;
+use crate::incidents::nodes::{FaultKind, NodeFault};
 use crate::incidents::placement::Nodes;
 use crate::incidents::words::{is_refused_pull, missing_object};
 
@@ -24,11 +24,20 @@ pub(super) struct Root {
     pub(super) object: ObjectName,
     pub(super) line: String,
     pub(super) is_missing: bool,
+    /// The beginning of the fault, if the object records it.
+    pub(super) since: Option<Timestamp>,
 }
 
 impl Root {
     const fn existing(object: ObjectName, line: String) -> Self {
-        Self { object, line, is_missing: false }
+        Self { object, line, is_missing: false, since: None }
+    }
+
+    fn of_node(name: &str, fault: &NodeFault) -> Self {
+        Self {
+            since: fault.since,
+            ..Self::existing(ObjectName::global("Node", name), fault.text.clone())
+        }
     }
 }
 
@@ -91,7 +100,7 @@ impl Dependencies<'_> {
         let name = trouble.pod.node.as_ref()?;
         let fault =
             self.nodes.faults.get(name).filter(|fault| fault.kind != FaultKind::Cordoned)?;
-        Some(Root::existing(ObjectName::global("Node", name), fault.text.clone()))
+        Some(Root::of_node(name, fault))
     }
 
     /// The scheduler names no node. So this needs a replica that is stranded, or a single candidate.
@@ -108,7 +117,7 @@ impl Dependencies<'_> {
         });
         let (name, fault) = candidates.next()?;
         (candidates.next().is_none() && !trouble.text.contains("Insufficient"))
-            .then(|| Root::existing(ObjectName::global("Node", name), fault.text.clone()))
+            .then(|| Root::of_node(name, fault))
     }
 
     fn unbound_claim(&self, Trouble { pod, text, .. }: &Trouble<'_>) -> Option<Root> {
@@ -150,7 +159,7 @@ impl Dependencies<'_> {
             _ if is_of_disk => (self.claim(trouble.pod.claims.first()?), "cannot be mounted"),
             _ => return None,
         };
-        Some(Root { line: format!("{object} {words}"), object, is_missing: false })
+        Some(Root { line: format!("{object} {words}"), object, is_missing: false, since: None })
     }
 
     fn missing(&self, text: &str) -> Option<Root> {
@@ -162,6 +171,7 @@ impl Dependencies<'_> {
             line: format!("{object} is missing; create it again"),
             object,
             is_missing: true,
+            since: None,
         })
     }
 

@@ -15,7 +15,7 @@ pub(super) const MEMORY: SignedDuration = SignedDuration::from_hours(24);
 pub struct PodState {
     pub(crate) name: String,
     /// The name of its Deployment, `StatefulSet` or Job.
-    pub(super) component: String,
+    pub(crate) component: String,
     pub(super) created: Timestamp,
     pub(super) phase: Phase,
     pub(super) node: Option<String>,

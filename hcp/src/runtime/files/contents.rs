@@ -183,6 +183,7 @@ impl Contents {
     pub(super) fn time(
         &self,
         given: Option<Timestamp>,
+        saved: Timestamp,
     ) -> io::Result<(Timestamp, bool, StatusNotice)> {
         let kinds = ["HostedCluster", "ClusterOperator", "Node", "NodePool"];
         if kinds.iter().all(|kind| self.management.all(kind).next().is_none()) {
@@ -209,7 +210,11 @@ impl Contents {
             let newest = self.newest_change();
             // The newest change is often the fault itself, and must outlast its grace time.
             let later = newest.checked_add(SignedDuration::from_mins(16)).unwrap_or(newest);
-            (later, "16 minutes after the newest change, because the files have no time")
+            if (newest..later).contains(&saved) {
+                (saved, "the latest time at which the files can have been collected")
+            } else {
+                (later, "16 minutes after the newest change, because the files have no time")
+            }
         };
         Ok((
             time,

@@ -29,7 +29,8 @@ pub(super) fn join(mut problems: Vec<Problem>, is_in_runbook: bool) -> Vec<Probl
     let mut causes: Vec<Problem> = Vec::new();
     for problem in problems {
         // A pod does not explain a condition that also complains about other Deployments.
-        let has_more = unavailable(&problem).any(|name| failing.iter().all(|known| known != name));
+        let has_more = unavailable_deployments(problem.evidence())
+            .any(|name| failing.iter().all(|known| known != name));
         let leads_to_it = |cause: &&mut Problem| {
             let mut known =
                 cause.with_effects().filter(|known| !has_more || components(known).is_empty());
@@ -222,8 +223,8 @@ fn components(problem: &Problem) -> &[String] {
 }
 
 /// Returns the names in `[a deployment has 1 unavailable replicas, b deployment has …]`.
-fn unavailable(problem: &Problem) -> impl Iterator<Item = &str> {
-    let texts = problem.evidence().rsplit(" deployment has ").skip(1);
+pub(super) fn unavailable_deployments(message: &str) -> impl Iterator<Item = &str> {
+    let texts = message.rsplit(" deployment has ").skip(1);
     texts.filter_map(|text| text.rsplit([' ', '[']).next())
 }
 

@@ -12,7 +12,7 @@ use super::retries::{self, Retry};
 use super::row::{EtcdWatch, Row};
 use super::seen::{NotChecked, Omission, Part, Seen};
 use super::work::{deleted_at, has_served};
-use super::{ClusterStatus, RECENT_ACTIONS, StatusNotice, backups, causes, etcd, objects};
+use super::{ClusterStatus, RECENT_ACTIONS, StatusNotice, backups, causes, etcd, objects, restart};
 use crate::dump::redact;
 use crate::incidents::deletion::{self, Chain};
 use crate::incidents::space::{self, MemberSpace};
@@ -40,6 +40,7 @@ impl ClusterObservation {
             row.no_node_serves = are_down;
         }
         row.places.clone_from(&self.reports.places);
+        restart::add_to(&mut row, &self.cluster, self.pods.get().map_or(&[], Vec::as_slice), now);
         self.add_etcd(&mut row, now);
         self.add_reports(&mut row, now);
         if let Some(details) = &self.reports.details {
@@ -111,7 +112,8 @@ impl ClusterObservation {
                     | RolloutState::DataPlaneRolling
             );
         let pods = self.pods.get().into_iter().flatten();
-        let replaced = pods.filter(|pod| is_upgraded && pod.is_being_replaced(now));
+        let is_expected = is_upgraded || restart::requested(&self.cluster, now).is_some();
+        let replaced = pods.filter(|pod| is_expected && pod.is_being_replaced(now));
         row.replaced_pods = replaced.map(|pod| pod.name.clone()).collect();
         row.set_etcd(watch, self.etcd.as_deref(), self.reports.repairer, now);
         let is_hidden =
@@ -139,7 +141,8 @@ impl ClusterObservation {
         let plane = &row.status.control_plane_namespace;
         let pods = self.pods.get().into_iter().flatten();
         let mut own = pods.filter(|pod| pod.name.starts_with("control-plane-operator-")).peekable();
-        let is_replaced = !row.progress.is_empty()
+        let is_replaced = (!row.progress.is_empty()
+            || restart::requested(&self.cluster, now).is_some())
             && own.peek().is_some()
             && own.all(|pod| pod.is_being_replaced(now));
         if reports.operator_downtime.is_some() && is_replaced {

@@ -214,11 +214,15 @@ impl<'a> ClusterView<'a> {
 
     /// Returns `true` if a pool may have no ready node yet, or the operator does not count them.
     pub(super) fn excuses_empty(&self, pool: &NodePool, state: &RolloutState) -> bool {
-        // A rollout must leave some nodes in service.
+        // A rollout must leave some nodes in service, unless the budget of an update in place covers all nodes.
         let is_growing = Work::of_pool(pool, state, Some(self.cluster))
             .is_some_and(|work| work.activity != Activity::Rollout && !work.is_overdue(self.now));
+        let reboots = *state == RolloutState::DataPlaneRolling
+            && Work::of_reboot(pool)
+                .is_some_and(|work| work.is_timely(Activity::Rollout, self.now));
         self.version.is_none()
             || is_growing
+            || reboots
             || has_timely(pool, Activity::Scaling, self.now)
             || has_timely(pool, Activity::AwaitingNode, self.now)
             || pool.spec.platform.kind == PlatformType::None

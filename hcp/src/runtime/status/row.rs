@@ -46,7 +46,7 @@ pub(crate) struct Row {
     pub(crate) backups: BackupSettings,
     pub(super) rollout: RolloutState,
     pub(super) waits_for_nodes: bool,
-    /// The pods that an upgrade ends or starts at the moment.
+    /// The pods that an upgrade or a restart ends or starts at the moment.
     pub(super) replaced_pods: Vec<String>,
     /// `true` if this cluster is looked at alone, with all checks.
     pub(super) is_alone: bool,
@@ -56,7 +56,7 @@ pub(crate) struct Row {
     pub(super) progress: Vec<(Scope, Work, String)>,
     /// `true` for a new cluster whose etcd and API are not due yet.
     is_starting: bool,
-    /// `true` if an upgrade replaces a member of etcd, and the others are well.
+    /// `true` if an upgrade or a restart replaces a member of etcd, and the others are well.
     updates_member: bool,
     /// `true` if an `ok` would lack its evidence, for example before the first node of a pool.
     pub(super) lacks_evidence: bool,
@@ -289,7 +289,7 @@ impl Row {
             ClusterState::Unknown | ClusterState::QuorumLost => state.to_owned(),
             _ => format!("{state}, {} may fail", diagnosis.quorum.fault_tolerance().max(0)),
         };
-        summary.extend(self.updates_member.then_some("; the upgrade replaces a member"));
+        summary.extend(self.updates_member.then_some("; a member is being replaced"));
         summary.extend(self.has_shards.then_some("; shards are not watched"));
         summary.extend(diagnosis.known_bugs.first().map(|_| "; its version has known bugs"));
         summary.extend(has_rival.then_some("; HyperShift repairs first"));

@@ -12,6 +12,7 @@ use hcp_core::jiff::Timestamp;
 use hcp_core::kube::{Resource, ResourceExt as _};
 use hcp_core::platform::PlatformType;
 use hcp_core::upgrade::rollout::{RolloutPolicy, RolloutState, waits_for_control_plane};
+use hcp_nodepool::rollout::{Strategy, Update};
 
 use crate::incidents::words::span;
 
@@ -48,6 +49,8 @@ pub(super) enum Activity {
     AwaitingOperator,
     AwaitingControlPlane,
     Rollout,
+    /// The pods of the control plane are replaced, with the same release.
+    Restart,
     /// Machines come or go.
     Scaling,
     /// A node is not ready, and the pool does not show whether that node is new or broken.
@@ -135,13 +138,16 @@ impl Work {
         if is_meant_to_be_empty || pool.spec.platform.kind == PlatformType::None {
             return None;
         }
-        let first = conditions.clone().map(Condition::since).min()??;
+        let Some(first) = conditions.clone().map(Condition::since).min() else {
+            return Self::of_late_count(pool);
+        };
+        let first = first?;
         // Both conditions are `False` in an empty pool, so they are older than its first machine.
         let grown = unmet("Ready").filter(|_| ready_nodes(pool) == 0).and_then(Condition::since);
         let since = Some(first).max(grown).max(edited_at(pool));
         let is_metal = pool.spec.platform.kind == PlatformType::Agent;
         if has_only(&[IN_TRANSIT]) {
-            let limit = if is_metal { BARE_METAL_HOST } else { MACHINE };
+            let limit = machine_limit(pool);
             // Only the machines tell a host that is being installed from the lack of a free host.
             let is_doubtful = is_metal
                 && conditions.clone().any(|it| it.reason().contains("WaitingForInfrastructure"));
@@ -154,6 +160,29 @@ impl Work {
             since,
             Some(NODE),
         ))
+    }
+
+    /// The operator reports healthy nodes some seconds before it counts them.
+    fn of_late_count(pool: &NodePool) -> Option<Self> {
+        let healthy = with_status(pool.conditions(), ALL_NODES_HEALTHY, ConditionStatus::True)?;
+        let unready = with_status(pool.conditions(), "Ready", ConditionStatus::False);
+        let is_first = pool.version().is_empty() && has_other_size(pool);
+        let since = healthy.since().max(unready.and_then(Condition::since))?;
+        let since = Some(since).max(edited_at(pool));
+        (unready.is_some() || is_first).then_some(Self::new(Activity::Scaling, since, Some(NODE)))
+    }
+
+    /// Returns `Some` if an update in place may take all nodes of a pool out of service at once.
+    pub(super) fn of_reboot(pool: &NodePool) -> Option<Self> {
+        let update = Strategy::of(pool).ok()?.update;
+        let size = least_size(pool).unsigned_abs();
+        let down = with_status(pool.conditions(), ALL_NODES_HEALTHY, ConditionStatus::False)?;
+        (matches!(update, Update::InPlace { .. }) && update.resolve(size).1 >= size)
+            .then(|| Self::new(Activity::Rollout, down.since(), Some(machine_limit(pool))))
+    }
+
+    pub(super) fn of_restart(since: Option<Timestamp>) -> Self {
+        Self::new(Activity::Restart, since, Some(RolloutPolicy::default().control_plane))
     }
 
     fn awaiting_operator(object: &impl Resource) -> Self {
@@ -196,6 +225,7 @@ impl Work {
             Activity::AwaitingOperator => "the wait for the HyperShift operator",
             Activity::AwaitingControlPlane => "the wait for the control plane",
             Activity::Rollout => "the rollout",
+            Activity::Restart => "the restart of the control plane",
             Activity::Scaling => "the start or removal of machines",
             Activity::AwaitingNode => "the wait for a new or broken node",
             Activity::Deletion => "the deletion",
@@ -237,6 +267,10 @@ fn created_at(object: &impl Resource) -> Option<Timestamp> {
 
 pub(super) fn ready_nodes(pool: &NodePool) -> i32 {
     pool.status.as_ref().and_then(|status| status.replicas).unwrap_or(0)
+}
+
+fn machine_limit(pool: &NodePool) -> Duration {
+    if pool.spec.platform.kind == PlatformType::Agent { BARE_METAL_HOST } else { MACHINE }
 }
 
 fn least_size(pool: &NodePool) -> i32 {

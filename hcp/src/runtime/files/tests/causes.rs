@@ -53,6 +53,12 @@ fn a_loop_has_its_last_message_without_secrets() {
             "F0103 10:00:00.1 1 run.go:7] no key\ngoroutine 1 [running]:\nmain.run(0x1, 0x2)\n",
             "] no key",
         ),
+        ("E0103 1 a.go:7] lost the lease\nI0103 1 a.go:9] now stopping\n", "] lost the lease"),
+        (
+            "the lease is lost\n{\"level\":\"info\",\"msg\":\"now stopping\"}\n",
+            "e: the lease is lost",
+        ),
+        ("I0103 1 a.go:7] one step\nI0103 1 a.go:9] last step\n", "] last step"),
         ("Error: first try\nthe last try has failed\n", "last message: the last try"),
     ] {
         let mut container = looping(9);
@@ -199,4 +205,27 @@ fn a_problem_has_the_age_that_its_objects_record() {
         }
     }
     assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+#[test]
+fn a_token_that_aws_rejects_has_its_remedy() {
+    for (message, has_remedy) in [("InvalidIdentityToken", true), ("RequestLimitExceeded", false)] {
+        let condition = format!("ValidAWSIdentityProvider Unknown AWSError {message}");
+        let found = only(problems(|all| report(&mut all[0], &condition, 60), POD, &[]));
+        assert_eq!(found.message.contains("restore the OIDC documents"), has_remedy, "{found}");
+    }
+}
+
+#[test]
+fn the_page_of_a_dump_shows_the_cause_and_no_command_for_a_live_cluster() {
+    let mut container = looping(9);
+    container["lastState"]["terminated"]["message"] = "the disk is gone\n".into();
+    let router = of_kind("Pod", pod("router", 60, container));
+    let fleet = at_noon(&prod(|all| all.as_array_mut().unwrap().push(router)));
+    let page = crate::runtime::http::page::cluster(&fleet, &fleet.clusters[0]);
+    let (unfolded, _) = page.split_once("<details").unwrap();
+    assert_eq!(
+        (unfolded.contains("the disk is gone"), page.contains("hcpctl status")),
+        (true, false)
+    );
 }

@@ -111,3 +111,73 @@ fn a_pool_that_was_moved_is_not_new() {
     }));
     assert_eq!(reasons(&fleet), [Reason::NodePool]);
 }
+
+#[test]
+fn a_restart_of_the_control_plane_is_progress_while_it_advances() {
+    for (degraded, asked, pod_age, expected) in [
+        (3, Some(3), None, Severity::Ok),
+        (12, Some(12), None, Severity::Ok),
+        (12, None, Some(1), Severity::Ok),
+        (12, None, None, Severity::Warning),
+        (12, Some(12), Some(11), Severity::Warning),
+        (30, Some(12), None, Severity::Warning),
+        (61, Some(61), Some(1), Severity::Warning),
+    ] {
+        let fleet = at_noon(&prod(|all| {
+            let message = "router deployment has 1 unavailable replicas";
+            report(&mut all[0], &format!("Degraded True UnavailableReplicas {message}"), degraded);
+            if let Some(minutes) = asked {
+                all[0]["metadata"]["annotations"]["hypershift.openshift.io/restart-date"] =
+                    json!(minutes_ago(minutes));
+            }
+            if let Some(minutes) = pod_age {
+                let starting =
+                    json!({ "ready": false, "restartCount": 0, "state": { "running": {} } });
+                let mut router = pod("router", minutes, starting);
+                router["kind"] = "Pod".into();
+                all.as_array_mut().unwrap().push(router);
+            }
+        }));
+        assert_eq!(fleet.severity(), expected, "{degraded} {asked:?} {pod_age:?}: {fleet}");
+        if expected == Severity::Ok {
+            assert_eq!(fleet.clusters[0].rollout, "restarting");
+            assert!(fleet.to_string().contains(&format!("has taken {degraded} min")), "{fleet}");
+        }
+    }
+}
+
+#[test]
+fn an_update_in_place_may_restart_as_many_nodes_as_its_budget_allows() {
+    for (size, minutes, expected) in
+        [(1, 3, Severity::Unknown), (1, 21, Severity::Warning), (2, 3, Severity::Warning)]
+    {
+        let fleet = at_noon(&prod(|all| {
+            all[1]["spec"]["management"] = json!({ "upgradeType": "InPlace" });
+            all[1]["spec"]["replicas"] = size.into();
+            all[1]["status"]["replicas"] = 0.into();
+            report(&mut all[1], "UpdatingConfig True AsExpected", 30);
+            report(
+                &mut all[1],
+                "AllNodesHealthy False NodeConditionsFailed Ready is Unknown.",
+                minutes,
+            );
+        }));
+        assert_eq!(fleet.severity(), expected, "{size} {minutes}: {fleet}");
+    }
+}
+
+#[test]
+fn files_are_not_judged_at_a_time_after_they_were_saved() {
+    let starting = json!({ "ready": false, "restartCount": 0, "state": { "running": {} } });
+    let mut router = pod("router", 0, starting);
+    router["kind"] = "Pod".into();
+    let mut file = tempfile::NamedTempFile::new().unwrap();
+    file.write_all(prod(|all| all.as_array_mut().unwrap().push(router)).as_bytes()).unwrap();
+    // A time before the newest change is not that of the collection.
+    for (saved, judged) in [(-1, -1), (-600, -16), (600, -16)] {
+        file.as_file().set_modified(minutes_ago(saved).into()).unwrap();
+        let fleet = DumpFiles::read(&file).unwrap().judge();
+        assert_eq!(fleet.time, minutes_ago(judged), "{fleet}");
+        assert_eq!(fleet.severity() == Severity::Warning, judged == -16, "{fleet}");
+    }
+}

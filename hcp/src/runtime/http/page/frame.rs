@@ -94,7 +94,12 @@ pub(super) fn card(
     footer: &Markup,
     now: Timestamp,
 ) -> Markup {
-    let (first, rest) = problem.message.split_once('\n').unwrap_or((&problem.message, ""));
+    // A short first line only names the object, and the second line has the cause.
+    let is_short = problem.message.lines().next().is_some_and(|line| line.len() < 120);
+    let shown = if is_short { 2 } else { 1 };
+    let mut lines = problem.message.splitn(shown + 1, '\n');
+    let evidence: Vec<_> = lines.by_ref().take(shown).collect();
+    let rest = lines.next().unwrap_or_default();
     html! {
         article.problem.(tone) {
             div.head {
@@ -106,7 +111,7 @@ pub(super) fn card(
                 }
             }
             h3 { (problem.headline) }
-            p.evidence { (first) }
+            @for line in evidence { p.evidence { (line.trim_start()) } }
             div.head {
                 @if let Some(object) = &problem.object { span.object { (object) } }
                 @else if let Some(pool) = &problem.node_pool { span.object { "NodePool " (pool) } }

@@ -78,6 +78,28 @@ fn behind_dead_tunnels_the_survivor_or_the_pods_tell_if_the_quorum_is_lost() {
 }
 
 #[test]
+fn a_requested_restart_may_replace_one_member() {
+    for (asked, faults, is_quiet) in [
+        (Some(3), ["dead", "well", "well"], true),
+        (None, ["dead", "well", "well"], false),
+        (Some(61), ["dead", "well", "well"], false),
+        (Some(-60), ["dead", "well", "well"], false),
+        (Some(3), ["dead", "dead", "leaderless"], false),
+    ] {
+        let mut member = pod("etcd", 1, json!({}));
+        member["metadata"]["name"] = "etcd-0".into();
+        member["status"] = json!({ "conditions": [{ "type": "Ready", "status": "False" }] });
+        let mut seen = with_pods(with_members(faults), &[member]);
+        seen.cluster = Arc::new(cluster(|prod| {
+            let date = asked.map(|minutes| minutes_ago(minutes).to_string()).unwrap_or_default();
+            prod["metadata"]["annotations"]["hypershift.openshift.io/restart-date"] = date.into();
+        }));
+        let found = seen.judge(now());
+        assert_eq!(found.problems.is_empty(), is_quiet, "{asked:?}: {found}");
+    }
+}
+
+#[test]
 fn the_status_follows_the_table_of_verdicts() {
     for (diagnosis, newest, expected) in verdicts::rows() {
         let mut seen = with_members(["well"; 3]);

@@ -89,7 +89,9 @@ fn a_refused_pull_secret_is_one_problem() {
 #[test]
 fn a_dead_node_is_one_problem_of_the_fleet_and_a_killed_operator_has_its_pod() {
     let (mut nodes, mut pods) = (Nodes::default(), NotablePods::default());
-    nodes.add(&json!({ "metadata": { "name": "n" }, "status": { "conditions": [{ "type": "Ready", "status": "Unknown" }] } }));
+    let silent =
+        json!({ "type": "Ready", "status": "Unknown", "lastTransitionTime": minutes_ago(7) });
+    nodes.add(&json!({ "metadata": { "name": "n" }, "status": { "conditions": [silent] } }));
     for (namespace, mut pod) in [
         ("clusters-a", on_node(pod("etcd", 60, json!({})))),
         ("clusters-a", on_node(pod("router", 60, json!({})))),
@@ -111,6 +113,7 @@ fn a_dead_node_is_one_problem_of_the_fleet_and_a_killed_operator_has_its_pod() {
     let fleet =
         FleetObservation::new(clusters.into(), Vec::new(), &around, Vec::new(), true).judge(now());
     assert_eq!(fleet.shared[0].clusters, ["clusters/a", "clusters/b"]);
+    assert_eq!(fleet.shared[0].worst.since, Some(minutes_ago(7)));
     let text = fleet.to_string();
     assert_eq!(
         text.lines().filter_map(|line| line.strip_prefix("  next: kubectl ")).collect::<Vec<_>>(),
