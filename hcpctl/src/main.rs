@@ -1,6 +1,7 @@
 //! The command line of the `hcp` crates. Each group of commands has a module, and uses only their public API.
 
 mod accept;
+mod address;
 mod backup;
 mod check;
 mod clean_up;

@@ -20,7 +20,7 @@ pub(crate) struct Serve {
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
     /// The address of the status page and the metrics [default: `listen` of the configuration, or 127.0.0.1:8080]
-    #[arg(long, value_name = "ADDRESS")]
+    #[arg(long, value_name = "ADDRESS", value_parser = crate::address::address)]
     listen: Option<SocketAddr>,
     /// Show a dump or a must-gather, as `status -f` does, and connect to nothing
     #[arg(long, short = 'f', value_name = "PATH")]

@@ -4,8 +4,9 @@ use std::fmt::Display;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, bail, ensure};
+use hcp::core::Printable;
 use hcp::core::jiff::Timestamp;
-use hcp::runtime::{DumpFiles, FleetStatus, Part, Severity, StatusQuery};
+use hcp::runtime::{ClusterObservation, DumpFiles, FleetStatus, Part, Severity, StatusQuery};
 use kube::ResourceExt as _;
 
 use crate::cluster::{Kube, Route};
@@ -52,12 +53,10 @@ pub(crate) struct Status {
 impl Status {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
         if !self.file.is_empty() {
-            return of_dump(
-                DumpFiles::read_all(&self.file, self.at)?,
-                self.cluster.as_deref(),
-                self.not_checked,
-                output,
-            );
+            let mut files = DumpFiles::read_all(&self.file, self.at)?;
+            let namespace = kube.namespace.as_deref().filter(|_| !self.all_namespaces);
+            select(&mut files.observation.clusters, namespace, self.cluster.as_deref())?;
+            return of_dump(&files, self.not_checked, output);
         }
         if self.cluster.as_ref().is_some_and(|name| Path::new(name).join("namespaces").is_dir()) {
             note("this is read as the name of a cluster; for the dump in that folder, add -f");
@@ -104,20 +103,38 @@ fn worded(status: &impl Display, lists_gaps: bool) -> String {
     if lists_gaps { status.to_string() } else { format!("{status:#}") }
 }
 
-fn of_dump(
-    mut files: DumpFiles,
+/// Keeps the clusters of a dump that the arguments name.
+fn select(
+    clusters: &mut Vec<ClusterObservation>,
+    namespace: Option<&str>,
     name: Option<&str>,
-    lists_gaps: bool,
-    output: Output,
-) -> Result<Exit> {
+) -> Result<()> {
+    let id = |seen: &ClusterObservation| {
+        format!("{}/{}", seen.cluster.namespace().unwrap_or_default(), seen.cluster.name_any())
+    };
     if let Some(name) = name {
-        files.observation.clusters.retain(|seen| {
-            let (namespace, own) =
-                (seen.cluster.namespace().unwrap_or_default(), seen.cluster.name_any());
-            name == own || name == format!("{namespace}/{own}")
-        });
-        ensure!(!files.observation.clusters.is_empty(), "the dump has no cluster {name:?}");
+        let all: Vec<_> = clusters.iter().map(id).collect();
+        clusters.retain(|seen| name == seen.cluster.name_any() || name == id(seen));
+        if clusters.is_empty() {
+            let all = all.join(", ");
+            bail!("the dump has no cluster {name:?}; its clusters are: {}", Printable::new(&all));
+        }
     }
+    if let Some(namespace) = namespace {
+        let is_inside =
+            |seen: &ClusterObservation| seen.cluster.namespace().as_deref() == Some(namespace);
+        if clusters.iter().any(is_inside) {
+            clusters.retain(is_inside);
+        } else {
+            note(format!(
+                "warning: no cluster in the namespace {namespace:?} matches, so -n is ignored"
+            ));
+        }
+    }
+    Ok(())
+}
+
+fn of_dump(files: &DumpFiles, lists_gaps: bool, output: Output) -> Result<Exit> {
     let fleet = files.judge();
     if let [one] = fleet.clusters.as_slice() {
         let one = worded(one, lists_gaps);

@@ -30,7 +30,7 @@ pub(crate) struct Protect {
     /// The name in the store and in metrics
     name: String,
     /// Serve /metrics, /readyz and /livez at this address, such as 127.0.0.1:8080
-    #[arg(long, value_name = "ADDRESS")]
+    #[arg(long, value_name = "ADDRESS", value_parser = crate::address::address)]
     listen: Option<SocketAddr>,
     /// The time between two backups; at least 1m
     #[arg(long, value_name = "DURATION", value_parser = schedule, default_value = "1h")]

@@ -25,7 +25,7 @@ pub(crate) struct Proxy {
     /// The target, such as `http://127.0.0.1:9100/metrics`
     url: String,
     /// The address for scrapers, which need no credentials
-    #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:9099")]
+    #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:9099", value_parser = crate::address::address)]
     listen: SocketAddr,
     /// Forward this query parameter, such as `collect[]`; others are refused; can be repeated
     #[arg(long, value_name = "NAME")]

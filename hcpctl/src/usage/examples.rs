@@ -205,6 +205,12 @@ pub(super) fn section(path: &str) -> String {
     lines.join("\n")
 }
 
+pub(super) fn are_siblings(one: &str, other: &str) -> bool {
+    SIBLINGS
+        .iter()
+        .any(|family| [one, other].iter().all(|path| family.iter().any(|(own, _)| own == path)))
+}
+
 /// Returns the first example of a command or a group, below the description of its command.
 pub(super) fn introduce(root: &Command, path: &str) -> Option<String> {
     let (owner, arguments) = first(path)?;

@@ -21,7 +21,8 @@ pub(crate) fn explain(mut error: clap::Error, root: &Command, line: &[String]) -
     let mut advice = Vec::new();
     if error.kind() == ErrorKind::UnknownArgument {
         let word = context(&error, ContextKind::InvalidArg).concat();
-        advice.extend(of_flag(root, command, &word).or_else(|| of_file(command, &word)));
+        let hint = of_flag(root, command, &word).or_else(|| of_other_command(root, &path, &word));
+        advice.extend(hint.or_else(|| of_file(command, &word)));
         if !advice.is_empty() {
             error.remove(ContextKind::SuggestedArg);
             error.remove(ContextKind::Usage);
@@ -54,10 +55,9 @@ pub(crate) fn after_failure(
     }
     let value = |id: &str| matches.try_get_raw(id).ok()??.next()?.to_str();
     let file = tree::flag(command, "-f").and_then(|flag| value(flag.get_id().as_str()));
-    let misplaced = match file {
-        Some(file) => is_configuration(command, file).then_some(file),
-        None => value("cluster"),
-    };
+    // A pattern of the shell gives one -f several files, and the second file is taken for the cluster.
+    let misplaced =
+        file.filter(|file| is_configuration(command, file)).or_else(|| value("cluster"));
     let examples = examples::section(&path);
     if let Some(hint) = misplaced.and_then(|word| of_file(command, word)) {
         return Some(format!("{hint}\n\n{examples}"));
@@ -109,6 +109,19 @@ fn of_flag(root: &Command, command: &Command, word: &str) -> Option<String> {
     let name = word.strip_prefix("--")?;
     let is_positional = command.get_positionals().any(|argument| argument.get_id() == name);
     is_positional.then(|| format!("  hint: write the {name} without {word}"))
+}
+
+/// Names the command that has a flag, or that does what the flag asks for.
+fn of_other_command(root: &Command, path: &str, word: &str) -> Option<String> {
+    let replaced =
+        words::TASKS.iter().find(|(own, flags, _)| *own == path && flags.contains(&word));
+    if let Some((.., other)) = replaced {
+        return Some(format!("  hint: in place of {word}, use `hcpctl {other}`"));
+    }
+    let (sibling, _) = tree::all(root, "").into_iter().find(|(other, command)| {
+        examples::are_siblings(path, other) && tree::flag(command, word).is_some()
+    })?;
+    Some(format!("  hint: this command has no {word}, but `hcpctl {sibling}` takes {word}"))
 }
 
 /// Names the flag for a word that is the name of a file or a directory.

@@ -37,3 +37,7 @@ pub(super) const FLAGS: &[(&str, &[&str])] = &[
     ("--password-file FILE", &["--password"]),
     ("-f FILE", &["--rules"]),
 ];
+
+/// A command, flags that it lacks, and the command for their task.
+pub(super) const TASKS: &[(&str, &[&str], &str)] =
+    &[("status", &["--watch", "-w", "--follow"], "serve")];

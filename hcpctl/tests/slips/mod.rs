@@ -13,6 +13,8 @@ const SLIPS: &[(&str, i32, &str)] = &[
     ("status --endpoints 127.0.0.1:1", 2, "hcpctl etcd status"),
     ("serve --statefulset db/kv", 2, "hcpctl etcd protect main"),
     ("skew clusters/prod", 2, "hcpctl upgrade check"),
+    ("pool status -f examples/data/fleet clusters/workers", 2, "`hcpctl status` takes -f"),
+    ("status --watch", 2, "use `hcpctl serve`"),
     // A command in the wrong group, or a group without its command.
     ("backup restore", 2, "hcpctl restore clusters/prod"),
     ("backup restore main", 2, "hcpctl etcd restore main"),
@@ -53,6 +55,13 @@ const SLIPS: &[(&str, i32, &str)] = &[
     ("backup import main a.db --time yesterday", 2, "now-30m"),
     ("pool scale clusters/workers --to 0", 2, "--to zero"),
     ("backup take --statefulset db/kv", 2, "hcpctl backup take main --statefulset db/kv"),
+    ("serve --listen 127.0.0.1", 2, "write an IP address and a port"),
+    ("etcd protect main --listen :8080", 2, "write an IP address and a port"),
+    (
+        "status -f examples/data/fleet examples/data/preflight.yaml",
+        3,
+        "write -f examples/data/preflight.yaml",
+    ),
     ("etcd status main", 2, "hcpctl etcd status --endpoints"),
 ];
 
@@ -100,4 +109,36 @@ fn the_address_of_the_flag_wins_over_the_configuration() {
     let line = format!("serve --filename examples/data/fleet --listen {address}");
     let (_, err) = ends(&mut hcpctl(&line), 3);
     assert!(err.contains(&format!("cannot listen on {address}")), "{err}");
+}
+
+#[test]
+fn an_unknown_name_gets_the_clusters_of_the_dump() {
+    let (_, err) = ends(&mut hcpctl("status -f examples/data/fleet prd"), 3);
+    assert!(err.contains("its clusters are: ") && err.contains("clusters/prod"), "{err}");
+}
+
+#[test]
+fn a_namespace_selects_in_files_as_it_does_in_a_cluster() {
+    let sample = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/data/preflight.yaml");
+    let copy = tempfile::NamedTempFile::new().unwrap();
+    let text = std::fs::read_to_string(sample).unwrap();
+    std::fs::write(&copy, text.replace("namespace: clusters", "namespace: staging")).unwrap();
+    let line = format!("status -f examples/data/fleet -f {} -o json", copy.path().display());
+    for (flags, expected) in [
+        ("-n staging", "staging"),
+        ("-n clusters prod", "clusters"),
+        ("-n staging -A", "clusters staging"),
+        ("-n nosuch", "clusters staging"),
+    ] {
+        let output = hcpctl(&format!("{line} {flags}")).output().unwrap();
+        let fleet: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+        let names =
+            fleet["clusters"].as_array().unwrap().iter().map(|it| it["cluster"].as_str().unwrap());
+        let namespaces: std::collections::BTreeSet<_> =
+            names.filter_map(|name| name.split('/').next()).collect();
+        assert_eq!(Vec::from_iter(namespaces).join(" "), expected, "{flags}");
+        let is_noted =
+            String::from_utf8_lossy(&output.stderr).contains("no cluster in the namespace");
+        assert_eq!(is_noted, flags.contains("nosuch"));
+    }
 }
