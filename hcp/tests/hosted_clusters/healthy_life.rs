@@ -16,5 +16,5 @@ fn normal_work_raises_an_alarm_only_when_it_is_overdue() {
     let wrong: Vec<_> = moments.iter().flat_map(wrong_verdicts_from_files).collect();
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
     let stages: BTreeSet<_> = moments.iter().map(|moment| moment["stage"].as_str()).collect();
-    assert_eq!(stages.len(), 9, "{stages:?}");
+    assert_eq!(stages.len(), 10, "{stages:?}");
 }
