@@ -46,6 +46,8 @@ async fn an_image_is_tried_before_an_early_stop_and_a_deleted_set_frees_its_pods
     chart.kubectl("create quota roomy --hard=limits.memory=64Gi").await;
     let user = User::new();
     let restore = back_up(&chart, &user).await + " --stop-first";
+    // The kubelet still changes the metadata of a pod when the pod gets ready.
+    chart.kubectl("wait pod/kv-0 --for=condition=Ready --timeout=120s").await;
     let pod = chart.field("pod/kv-0", ".metadata").await;
     let error = user.run(&restore.replace(RealNodes::BUSYBOX, "localhost/missing:1"), 3);
     assert!(error.contains("members are unchanged") && error.contains("localhost/missing:1"));
