@@ -542,10 +542,13 @@ impl Controller {
                             "the hosted cluster has no node {node}, on which machine {name} runs; give `Controller` and `ClusterApi` clients of the same hosted cluster"
                         )));
                     }
-                    let mut possible = machine.possible_nodes.iter();
-                    if let Some(node) = possible.find(|node| !nodes.is_lost(node, now)) {
+                    let mut possible = machine.possible_nodes.clone();
+                    possible.retain(|node| !nodes.is_lost(node, now));
+                    if !possible.is_empty() {
+                        let among = if possible.len() > 1 { "one of " } else { "" };
+                        let possible = rollout::few(&possible);
                         return Err(ControllerError::Refused(format!(
-                            "no record says on which node machine {name} runs, and it may be {node}; set `status.nodeRef` of the machine, or delete the Node if its instance is gone"
+                            "no record says on which node machine {name} runs, and it may be {among}{possible}; set `status.nodeRef` of the machine, or delete the Node if its instance is gone"
                         )));
                     }
                     // The machine has not joined the cluster, so it has no pods.

@@ -22,6 +22,8 @@ pub use plan::{Action, Plan, Why};
 pub use planner::plan;
 pub use rule::RolloutRule;
 pub(crate) use rule::STALLED;
+#[cfg(feature = "kube")]
+pub(crate) use rule::few;
 pub(crate) use strategy::duration;
 pub use strategy::{Amount, AmountError, Day, STRATEGY, Strategy, StrategyError, Update, Window};
 #[cfg(feature = "kube")]

@@ -401,7 +401,7 @@ impl fmt::Display for RolloutRule {
 }
 
 /// Lists the first names: `a, b, c and 9 more`.
-pub(super) fn few(names: &[impl Borrow<str>]) -> String {
+pub(crate) fn few(names: &[impl Borrow<str>]) -> String {
     const MOST: usize = 3;
     let first = names[..names.len().min(MOST)].join(", ");
     match names.len().saturating_sub(MOST) {

@@ -575,7 +575,8 @@ async fn a_node_that_is_taken_back_at_the_last_moment_stays() -> Result {
 /// A restore from a backup has lost the status of a machine. Later, a new machine gets the name of an earlier node.
 #[tokio::test]
 async fn a_machine_without_a_node_is_not_deleted_if_it_may_have_one() -> Result {
-    let server = SERVER.share().await?;
+    // A new node of any other test could be the node of that machine.
+    let server = server::new_server().share().await?;
     let client = &server.client;
     let pool = Pool::create(client, "lost", 1, None).await?;
     let machines = objects(client, CLUSTER_API, "Machine", "clusters-lost");
@@ -590,6 +591,11 @@ async fn a_machine_without_a_node_is_not_deleted_if_it_may_have_one() -> Result 
         let refused = pool.pass(now()).await.expect_err("a refusal").to_string();
         assert!(refused.contains(&format!("it may be {name}")), "{refused}");
     }
+    let other = serde_json::from_value(json!({ "metadata": { "name": "another" } }))?;
+    nodes.create(&PostParams::default(), &other).await?;
+    let refused = pool.pass(now()).await.expect_err("a refusal").to_string();
+    assert!(refused.contains("another") && refused.contains(&format!(", {name}")), "{refused}");
+    nodes.delete("another", &DeleteParams::default()).await?;
     let id = Patch::Merge(json!({ "spec": { "providerID": "aws:///eu-west-1a/i-1" } }));
     machines.patch(&name, &parameters, &id).await?;
     nodes.patch(&name, &parameters, &id).await?;
