@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 
 use super::state::{Check, Evidence, Outcome, Rollout, RolloutState};
-use super::{Conditions, RolloutPolicy, is_same, written_at};
+use super::{Conditions, Restart, RolloutPolicy, is_same, written_at};
 use crate::Time;
 use crate::api::{ClusterVersionStatus, HostedCluster, ReportedRelease, UpdateHistory};
 use crate::conditions::names::hosted_cluster_conditions::{
@@ -226,6 +226,11 @@ impl<'a> Facts<'a> {
             _ if completed == Outcome::No => self.rolling(),
             _ => self.after(&outcomes),
         };
+        if let RolloutState::Unhealthy(why) = &state
+            && Restart::of(self.cluster, policy, now).is_some_and(|it| it.explains(why))
+        {
+            return state;
+        }
         let since = self.since(&state);
         state.in_time(since, (policy, now), why)
     }

@@ -6,6 +6,7 @@
 mod cluster;
 mod nodes;
 mod pool;
+mod restart;
 mod state;
 
 use std::time::Duration;
@@ -22,7 +23,9 @@ use crate::version::ReleaseVersion;
 pub(super) use cluster::loaded_architecture;
 pub(super) use nodes::{has_no_nodes, has_own_nodes, node_versions};
 pub use nodes::{waits_for_control_plane, waits_for_nodes};
+pub use pool::left_zero_at;
 pub(super) use pool::was_healthy;
+pub use restart::{Restart, lacks_replicas};
 pub use state::{Check, Evidence, Outcome, Phase, Rollout, RolloutState, Stuck};
 
 /// The time that each phase of a rollout may take before the rollout counts as stuck.
@@ -46,7 +49,7 @@ pub struct RolloutPolicy {
     )]
     #[schemars(schema_with = "written::duration_schema")]
     pub accepted: Duration,
-    /// The rollout of the control plane: 1 hour.
+    /// The rollout or the restart of the control plane: 1 hour.
     #[serde(
         serialize_with = "written::write_duration",
         deserialize_with = "written::read_duration"

@@ -13,7 +13,7 @@ use crate::conditions::names::node_pool_conditions::{
     UPDATING_CONFIG, UPDATING_PLATFORM_MACHINE_TEMPLATE, UPDATING_VERSION,
 };
 use crate::conditions::names::reasons::{AS_EXPECTED, INPLACE_UPGRADE_FAILED, NOT_FOUND};
-use crate::conditions::{Condition, ConditionStatus, Round};
+use crate::conditions::{Condition, ConditionStatus, Round, find};
 use crate::platform::PlatformType;
 use crate::version::ReleaseVersion;
 
@@ -185,19 +185,12 @@ impl<'a> Facts<'a> {
         } else if let Some(condition) =
             self.unhealthy().filter(|_| machines == Outcome::No || nodes == Outcome::No)
         {
-            let since = condition.since().max(self.left_zero_at());
+            let since = condition.since().max(left_zero_at(self.pool));
             (RolloutState::Unhealthy(condition), since)
         } else {
             (RolloutState::Unproven, None)
         };
         state.in_time(since, (policy, now), why)
-    }
-
-    /// Returns the time at which a pool without nodes began to wait for machines. The conditions about
-    /// machines and nodes are `False` in an empty pool too, so they are older than the first machine.
-    fn left_zero_at(&self) -> Option<Timestamp> {
-        let has_nodes = self.pool.status.as_ref().and_then(|status| status.replicas) > Some(0);
-        self.conditions.refusing("Ready").filter(|_| !has_nodes)?.since()
     }
 
     /// Returns the condition of a failed in-place upgrade.
@@ -248,6 +241,16 @@ impl<'a> Facts<'a> {
             _ => condition(ALL_NODES_HEALTHY),
         }
     }
+}
+
+/// Returns the time at which a pool without nodes began to wait for machines. The conditions about
+/// machines and nodes are `False` in an empty pool too, so they are older than the first machine.
+#[must_use]
+#[doc(hidden)]
+pub fn left_zero_at(pool: &NodePool) -> Option<Timestamp> {
+    let has_nodes = pool.status.as_ref().and_then(|status| status.replicas) > Some(0);
+    let ready = find(pool.conditions(), "Ready")?;
+    ready.since().filter(|_| ready.status == ConditionStatus::False && !has_nodes)
 }
 
 /// Returns `true` if the last reports about a pool show a complete version and no bad node, even if they are outdated.

@@ -250,6 +250,28 @@ cases:
     expect: {state: stuck, phase: unhealthy}
     why: Degraded
 
+  - name: a restart has the deadline of a control plane
+    merge: {metadata: {annotations: {hypershift.openshift.io/restart-date: "2026-03-01T11:20:00Z"}}}
+    conditions: {Degraded: {status: "True", reason: UnavailableReplicas, lastTransitionTime: "2026-03-01T11:19:00Z"}}
+    expect: {state: unhealthy, type: Degraded}
+
+  - name: a restart that takes too long
+    merge: {metadata: {annotations: {hypershift.openshift.io/restart-date: "2026-03-01T10:50:00Z"}}}
+    conditions: {Degraded: {status: "True", reason: UnavailableReplicas, lastTransitionTime: "2026-03-01T10:51:00Z"}}
+    expect: {state: stuck, phase: unhealthy}
+
+  - name: a restart does not explain an earlier fault
+    merge: {metadata: {annotations: {hypershift.openshift.io/restart-date: "2026-03-01T11:50:00Z"}}}
+    conditions: {Degraded: {status: "True", reason: UnavailableReplicas, lastTransitionTime: "2026-03-01T11:20:00Z"}}
+    expect: {state: stuck, phase: unhealthy}
+
+  - name: a restart does not explain an API that is down
+    merge: {metadata: {annotations: {hypershift.openshift.io/restart-date: "2026-03-01T11:20:00Z"}}}
+    conditions:
+      Available: {status: "False", reason: KASLoadBalancerNotReachable, lastTransitionTime: "2026-03-01T11:21:00Z"}
+      Degraded: {status: "True", reason: UnavailableReplicas, lastTransitionTime: "2026-03-01T11:21:00Z"}
+    expect: {state: stuck, phase: unhealthy}
+
   - name: conditions without a generation prove nothing
     conditions:
       ValidReleaseImage: {observedGeneration: null}

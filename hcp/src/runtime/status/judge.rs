@@ -40,7 +40,7 @@ impl ClusterObservation {
             row.no_node_serves = are_down;
         }
         row.places.clone_from(&self.reports.places);
-        restart::add_to(&mut row, &self.cluster, self.pods.get().map_or(&[], Vec::as_slice), now);
+        restart::add_to(&mut row, self.pods.get().map_or(&[], Vec::as_slice), now);
         self.add_etcd(&mut row, now);
         self.add_reports(&mut row, now);
         if let Some(details) = &self.reports.details {
@@ -112,7 +112,7 @@ impl ClusterObservation {
                     | RolloutState::DataPlaneRolling
             );
         let pods = self.pods.get().into_iter().flatten();
-        let is_expected = is_upgraded || restart::requested(&self.cluster, now).is_some();
+        let is_expected = is_upgraded || row.restart.is_some();
         let replaced = pods.filter(|pod| is_expected && pod.is_being_replaced(now));
         row.replaced_pods = replaced.map(|pod| pod.name.clone()).collect();
         row.set_etcd(watch, self.etcd.as_deref(), self.reports.repairer, now);
@@ -141,8 +141,7 @@ impl ClusterObservation {
         let plane = &row.status.control_plane_namespace;
         let pods = self.pods.get().into_iter().flatten();
         let mut own = pods.filter(|pod| pod.name.starts_with("control-plane-operator-")).peekable();
-        let is_replaced = (!row.progress.is_empty()
-            || restart::requested(&self.cluster, now).is_some())
+        let is_replaced = (!row.progress.is_empty() || row.restart.is_some())
             && own.peek().is_some()
             && own.all(|pod| pod.is_being_replaced(now));
         if reports.operator_downtime.is_some() && is_replaced {

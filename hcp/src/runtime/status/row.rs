@@ -10,7 +10,7 @@ use std::time::Duration;
 use hcp_core::api::{HostedCluster, NodePool};
 use hcp_core::jiff::Timestamp;
 use hcp_core::platform::PlatformType;
-use hcp_core::upgrade::rollout::{RolloutPolicy, RolloutState};
+use hcp_core::upgrade::rollout::{Restart, RolloutPolicy, RolloutState};
 use hcp_core::upgrade::{UpgradeProgress, UpgradeRecord};
 use hcp_etcd::backup::{Backup, DrillState, Recording, Schedule};
 use hcp_etcd::kube::Repairer;
@@ -45,6 +45,7 @@ pub(crate) struct Row {
     pub(crate) problems: Vec<Problem>,
     pub(crate) backups: BackupSettings,
     pub(super) rollout: RolloutState,
+    pub(super) restart: Option<Restart>,
     pub(super) waits_for_nodes: bool,
     /// The pods that an upgrade or a restart ends or starts at the moment.
     pub(super) replaced_pods: Vec<String>,
@@ -147,6 +148,7 @@ impl Row {
         };
         let mut row = Self {
             acceptances: Acceptances::of(cluster, &mut status.notices, now),
+            restart: Restart::of(cluster, &RolloutPolicy::default(), now),
             lacks_evidence: pools.is_none(),
             has_had_nodes: view.has_had_nodes(),
             no_node_serves: status.node_pools.iter().any(|pool| pool.wanted > 0)

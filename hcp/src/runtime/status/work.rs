@@ -4,14 +4,16 @@ use std::time::Duration;
 
 use hcp_core::api::{HostedCluster, NodePool, UpdateHistory};
 use hcp_core::conditions::names::hosted_cluster_conditions::{
-    AVAILABLE, CLUSTER_VERSION_PROGRESSING, CLUSTER_VERSION_RELEASE_ACCEPTED, DEGRADED, PROGRESSING,
+    AVAILABLE, CLUSTER_VERSION_PROGRESSING, CLUSTER_VERSION_RELEASE_ACCEPTED, PROGRESSING,
 };
 use hcp_core::conditions::names::node_pool_conditions::{ALL_MACHINES_READY, ALL_NODES_HEALTHY};
 use hcp_core::conditions::{Condition, ConditionStatus, find};
 use hcp_core::jiff::Timestamp;
 use hcp_core::kube::{Resource, ResourceExt as _};
 use hcp_core::platform::PlatformType;
-use hcp_core::upgrade::rollout::{RolloutPolicy, RolloutState, waits_for_control_plane};
+use hcp_core::upgrade::rollout::{
+    RolloutPolicy, RolloutState, lacks_replicas, left_zero_at, waits_for_control_plane,
+};
 use hcp_nodepool::rollout::{Strategy, Update};
 
 use crate::incidents::words::span;
@@ -142,9 +144,7 @@ impl Work {
             return Self::of_late_count(pool);
         };
         let first = first?;
-        // Both conditions are `False` in an empty pool, so they are older than its first machine.
-        let grown = unmet("Ready").filter(|_| ready_nodes(pool) == 0).and_then(Condition::since);
-        let since = Some(first).max(grown).max(edited_at(pool));
+        let since = Some(first).max(left_zero_at(pool)).max(edited_at(pool));
         let is_metal = pool.spec.platform.kind == PlatformType::Agent;
         if has_only(&[IN_TRANSIT]) {
             let limit = machine_limit(pool);
@@ -207,9 +207,7 @@ impl Work {
     /// Returns `true` if this work on a cluster is the usual reason for a bad condition.
     pub(super) fn explains(&self, condition: &Condition, now: Timestamp) -> bool {
         let is_usual = match self.activity {
-            Activity::Installation | Activity::Rollout => {
-                condition.kind == DEGRADED && condition.reason() == "UnavailableReplicas"
-            }
+            Activity::Installation | Activity::Rollout => lacks_replicas(condition),
             Activity::Deletion => !condition.kind.starts_with("Valid"),
             _ => false,
         };
