@@ -155,7 +155,7 @@ fn incident(
     let (root, line) = root.map(|root| (root.object, root.line)).unzip();
     let mut lines = Vec::from_iter(line);
     lines.push(format!("{} {}", first.pod.name, first.text));
-    lines.extend(first.last_line().map(|line| format!("last message: {line}")));
+    lines.extend(first.last_message().map(state::LastMessage::line));
     lines.extend(around.warning(first).map(Warning::line));
     if !others.is_empty() {
         lines.push(format!("these pods fail too: {}", names(others)));

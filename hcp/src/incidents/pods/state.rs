@@ -61,8 +61,16 @@ pub(super) struct ContainerState {
 pub(super) struct Exit {
     pub(super) reason: String,
     pub(super) code: i32,
-    pub(super) last_line: Option<String>,
+    pub(super) message: Option<LastMessage>,
     pub(super) at: Option<Timestamp>,
+}
+
+/// The termination message of a container that has failed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum LastMessage {
+    Quoted(String),
+    /// No line is known to be free of secrets.
+    Withheld,
 }
 
 impl PodState {
@@ -187,15 +195,19 @@ impl ContainerState {
         if is_init && ended.is_some_and(|ended| ended.exit_code == 0) {
             return None;
         }
-        let last_exit = ended.or_else(|| status.last_state.as_ref()?.terminated.as_ref());
-        let last_exit = last_exit.map(|exit| Exit {
+        let exit = ended.or_else(|| status.last_state.as_ref()?.terminated.as_ref());
+        let mut last_exit = exit.map(|exit| Exit {
             reason: quote(exit.reason.as_deref().unwrap_or("Error")),
             code: exit.exit_code,
-            last_line: exit.message.as_deref().filter(|_| exit.exit_code != 0).and_then(last_line),
+            message: None,
             at: exit.finished_at.as_ref().map(|at| at.0),
         });
         if status.ready && !last_exit.as_ref().is_some_and(|exit| exit.is_within(MEMORY, now)) {
             return None;
+        }
+        // The search for secrets is costly, so the message is read last.
+        if let Some(failure) = last_exit.as_mut().filter(|exit| exit.code != 0) {
+            failure.message = exit.and_then(|exit| LastMessage::of(exit.message.as_deref()?));
         }
         let waiting = state.and_then(|state| state.waiting.as_ref()).map(|waiting| {
             let reason = waiting.reason.as_deref().unwrap_or_default();
@@ -211,6 +223,23 @@ impl ContainerState {
             waiting,
             last_exit,
         })
+    }
+}
+
+impl LastMessage {
+    fn of(message: &str) -> Option<Self> {
+        let has_text = !message.trim().is_empty();
+        has_text.then(|| last_line(message).map_or(Self::Withheld, Self::Quoted))
+    }
+
+    /// Returns the line of evidence.
+    pub(super) fn line(&self) -> String {
+        match self {
+            Self::Quoted(line) => format!("last message: {line}"),
+            Self::Withheld => {
+                "the last message is not quoted, because it may be a part of a secret".to_owned()
+            }
+        }
     }
 }
 

@@ -3,7 +3,7 @@
 use hcp_core::jiff::{SignedDuration, Timestamp};
 
 use super::START_GRACE;
-use super::state::{ContainerState, Exit, MEMORY, Phase, PodState};
+use super::state::{ContainerState, Exit, LastMessage, MEMORY, Phase, PodState};
 use crate::incidents::nodes::FaultKind;
 use crate::incidents::placement::Nodes;
 use crate::incidents::words::age;
@@ -49,10 +49,10 @@ pub(super) struct Trouble<'a> {
 }
 
 impl<'a> Trouble<'a> {
-    /// Returns the last line of a container that exits by itself.
-    pub(super) fn last_line(&self) -> Option<&str> {
+    /// Returns the last message of a container that exits by itself.
+    pub(super) fn last_message(&self) -> Option<&LastMessage> {
         let container = self.pod.containers.iter().find(|it| Some(&*it.name) == self.container)?;
-        container.last_exit.as_ref()?.last_line.as_deref().filter(|_| self.kind == Kind::Restarts)
+        container.last_exit.as_ref()?.message.as_ref().filter(|_| self.kind == Kind::Restarts)
     }
 
     pub(super) fn of(pod: &'a PodState, nodes: &Nodes, now: Timestamp) -> Option<Self> {

@@ -32,18 +32,21 @@ fn event([kind, namespace, name]: [&str; 3], reason: &str, message: &str) -> Val
 
 #[test]
 fn a_loop_has_its_last_message_without_secrets() {
+    const WITHHELD: &str = "the last message is not quoted";
     // The kubelet keeps the last 2,048 bytes of a log, and cuts the end off in a pod with many containers.
     let without_start = format!("{:.<2047}\n", "hunter2@db:5432: connection refused");
     let without_end = format!("{:.<1507}\nno way to https://me:hunter2", "start");
+    let one_cut_line = format!("{:.<1536}", "hunter2@db:5432: connection refused");
     let mut wrong = Vec::new();
     for (log, expected) in [
         ("first line\nno way to https://me:hunter2@proxy\n", "last message: no way to"),
         ("panic: nil map\n\tmain.go:7 +0x1d\n", "last message: panic: nil map"),
-        ("MIIhunter2\nMIIhunter2", "crash loop"),
+        ("MIIhunter2\nMIIhunter2", WITHHELD),
         ("cannot apply this\nstringData:\n  admin: hunter2\n", "last message: cannot apply this"),
         ("bad settings\npasswords:\n- hunter2\n", "last message: bad settings"),
-        ("  admin: hunter2\n  guest: hunter2\n", "crash loop"),
-        (&without_start, "crash loop"),
+        ("  admin: hunter2\n  guest: hunter2\n", WITHHELD),
+        (&without_start, WITHHELD),
+        (&one_cut_line, WITHHELD),
         (&without_end, "last message: no way to"),
         (
             "Error: no such flag\nUsage:\n  run [flags]\n\nGlobal Flags:\n  -v int\n",
