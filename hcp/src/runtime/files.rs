@@ -135,7 +135,7 @@ impl DumpFiles {
     /// Returns the status at the time of the dump.
     #[must_use]
     pub fn judge(&self) -> FleetStatus {
-        self.observation.judge(self.time)
+        FleetStatus { is_from_files: true, ..self.observation.judge(self.time) }
     }
 
     /// Serves the status page for these files until `stop` is cancelled.

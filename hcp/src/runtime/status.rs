@@ -74,6 +74,9 @@ pub struct FleetStatus {
     pub is_complete: bool,
     /// `true` if objects or their conditions may be out of date. No cluster is [`Severity::Ok`] then.
     pub is_stale: bool,
+    /// `true` if the objects were read from files, and not from an API server.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_from_files: bool,
     /// The problems that belong to no single cluster, the worst first.
     pub problems: Vec<ProblemStatus>,
     /// The clusters, the worst first.

@@ -91,6 +91,8 @@ fn a_certificate_is_reported_when_its_renewal_is_overdue() {
             expected,
             "{row}"
         );
+        let has_age = found.as_ref().is_some_and(|found| found.since.is_some_and(|at| at <= now()));
+        assert_eq!(has_age, found.is_some() && left < 0, "{row}");
         let namespace = if name == "own" { "clusters" } else { "clusters-prod" };
         assert!(
             found.is_none_or(|found| found.object == ObjectName::new("Secret", namespace, name)),
@@ -149,6 +151,7 @@ fn a_pod_that_serves_an_older_certificate_than_its_secret_is_named() {
         let mut all = secret("konnectivity-server", &new, written);
         all.push(Certificate::from_pem(&pod, served.as_bytes(), now()).unwrap());
         let found = judge(&cluster(|_| ()), &all, now());
+        assert!(found.iter().all(|found| found.since == Some(minutes_ago(written))), "{found:?}");
         let found: Vec<_> =
             found.iter().map(|found| (found.reason, found.next_action, &found.object)).collect();
         assert_eq!(found, Vec::from_iter(expected.map(|reason| (reason, RestartPod, &pod))));

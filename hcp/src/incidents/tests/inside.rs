@@ -5,6 +5,7 @@ use rcgen::{CertificateParams, DnType, KeyPair};
 use serde_json::{Value, json};
 
 use super::{cluster, minutes_ago, now};
+use crate::incidents::leaders::{self, StalledController};
 use crate::incidents::webhooks::{Backend, Webhook};
 use crate::incidents::{operators, requests, webhooks};
 
@@ -168,4 +169,14 @@ fn a_service_needs_a_ready_endpoint() {
     ] {
         assert_eq!(Backend::of(service, &slices), expected);
     }
+}
+
+#[test]
+fn stalled_controllers_have_the_age_of_the_oldest_lease() {
+    let stalled = [("kube-controller-manager", 6), ("kube-scheduler", 9)].map(|(name, minutes)| {
+        let spec = json!({ "renewTime": minutes_ago(minutes) });
+        StalledController::of(&json!({ "metadata": { "name": name }, "spec": spec }), now())
+            .unwrap()
+    });
+    assert_eq!(leaders::judge("clusters-prod", &stalled).unwrap().since, Some(minutes_ago(9)));
 }

@@ -171,6 +171,7 @@ impl FleetObservation {
             time: now,
             is_complete: self.is_complete,
             is_stale: self.freshness != Freshness::Fresh,
+            is_from_files: false,
             problems: self
                 .problems
                 .iter()

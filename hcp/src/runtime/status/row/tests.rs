@@ -176,6 +176,7 @@ fn a_recording_without_a_recent_proof_needs_attention() {
         recording.proved = proved.map(at);
         row.set_recording(&recording, at(0), at(now));
         assert_eq!(row.attention().pop().as_deref(), expected);
+        assert!(row.problems.iter().all(|found| found.since == Some(at(proved.unwrap_or(0)))));
     }
 }
 
@@ -247,7 +248,9 @@ fn a_daily_backup_is_missed_on_the_same_day() {
     assert_eq!(waiting.attention(), [incomplete]);
     assert_eq!(waiting.finish().problems[0].reason, Reason::BackupIncomplete);
     let late = ["backup: the newest backup is 26 h ago, and the next was due 2 h ago", incomplete];
-    assert_eq!(row("2026-03-02T05:01:00Z").attention(), late);
+    let missed = row("2026-03-02T05:01:00Z");
+    assert_eq!(missed.attention(), late);
+    assert_eq!(missed.problems[0].since, "2026-03-02T03:00:00Z".parse().ok());
 }
 
 #[test]
@@ -403,6 +406,7 @@ fn a_backup_that_was_imported_without_a_time_has_no_age() {
         time,
         is_complete: true,
         is_stale: false,
+        is_from_files: false,
         problems: Vec::new(),
         clusters,
         standby: None,
