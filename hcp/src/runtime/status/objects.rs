@@ -42,7 +42,7 @@ const OPERATORS_START: Duration = Duration::from_secs(30 * 60);
 /// The same for an operator that fails before the first version. A single conflict also sets that condition.
 const START_GRACE: Duration = Duration::from_secs(60);
 
-/// The time for the first conditions of a new cluster.
+/// The time until a new cluster has the condition `Available`.
 const FIRST_REPORT: Duration = Duration::from_secs(20);
 
 /// Conditions that only give advice when they have this status. Healthy clusters have them, too.
@@ -163,10 +163,10 @@ impl<'a> ClusterView<'a> {
 
     /// Returns `true` for a new cluster whose etcd and API are not due yet.
     pub(super) fn is_starting(&self) -> bool {
-        // The operator writes its conditions within seconds. Without them, nothing shows a start.
+        // The operator writes `Available` within seconds, after some other conditions. Only `Available` shows a start.
         let created = self.work.and_then(|work| work.since);
         let is_reported = find(self.cluster.conditions(), AVAILABLE).is_some()
-            || (self.cluster.conditions().is_empty() && created > Some(self.now - FIRST_REPORT));
+            || created > Some(self.now - FIRST_REPORT);
         is_reported
             && self.work.is_some_and(|work| work.is_timely(Activity::Start, self.now))
             && self.cluster.spec.paused_until.is_none()

@@ -196,3 +196,26 @@ fn an_accepted_problem_counts_again_when_it_spreads() {
         assert_eq!(status(&ids, 1).problems, [], "{ids:?}");
     }
 }
+
+/// The operator writes the conditions about the cloud first, and `Available` some seconds later.
+#[test]
+fn a_new_cluster_needs_no_etcd_while_its_first_conditions_are_written() {
+    for (first, minutes, expected) in [
+        (None, 0, Severity::Unknown),
+        (Some("ValidAWSIdentityProvider"), 0, Severity::Unknown),
+        (Some("ValidGCPCredentials"), 0, Severity::Unknown),
+        (Some("ValidAWSIdentityProvider"), 1, Severity::Warning),
+    ] {
+        let mut seen = observed(|prod| {
+            prod["metadata"]["creationTimestamp"] = json!(minutes_ago(minutes));
+            prod["status"] = json!({ "conditions": [] });
+            if let Some(kind) = first {
+                set_condition(prod, kind, "Unknown", "");
+            }
+        });
+        let failure = problem::Problem::failure(problem::Scope::Etcd, "no StatefulSet".to_owned());
+        seen.reports.failures.push(failure);
+        let found = seen.judge(now());
+        assert_eq!(found.severity, expected, "{first:?} {minutes}: {found}");
+    }
+}
