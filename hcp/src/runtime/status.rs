@@ -18,6 +18,7 @@ mod notice;
 pub(crate) mod objects;
 pub(crate) mod observation;
 pub(crate) mod operands;
+mod orphans;
 mod parts;
 pub(crate) mod places;
 pub(crate) mod problem;

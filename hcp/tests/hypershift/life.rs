@@ -12,7 +12,7 @@ use hcp::runtime::{StatusError, StatusQuery};
 use hcp_testkit::hypershift::CONTROL_PLANE;
 use kube::api::{DeleteParams, ListParams};
 use serde_json::{Value, json};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use crate::bed::{Bed, HYPERSHIFT, merge};
 use crate::healthy_moment::{is_unfinished, wrong_verdict, wrong_verdicts_from_files};
@@ -63,6 +63,7 @@ pub(crate) async fn is_quiet(bed: &Bed) {
         }
     };
     let looking = async {
+        let begun = Instant::now();
         for name in [None, Some("prod")].into_iter().cycle() {
             let mut query = StatusQuery::default();
             query.name = name.map(str::to_owned);
@@ -73,7 +74,9 @@ pub(crate) async fn is_quiet(bed: &Bed) {
                 }
                 looks += 1;
             }
-            sleep(PERIOD).await;
+            // While objects come and go, some states last for less than a second.
+            let is_hectic = begun.elapsed() < 5 * PERIOD || stage.get() == "delete";
+            sleep(if is_hectic { PERIOD / 100 } else { PERIOD }).await;
         }
     };
     tokio::select! {

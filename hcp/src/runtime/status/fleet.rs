@@ -11,6 +11,7 @@ use hcp_core::jiff::Timestamp;
 use k8s_openapi::api::core::v1::Pod;
 
 use super::observation::Volumes;
+use super::orphans::Orphans;
 use super::places::Places;
 use super::problem::{Problem, Scope};
 use super::row::Freshness;
@@ -40,6 +41,7 @@ pub struct FleetObservation {
     standby: Option<StandbyStatus>,
     pub(crate) notices: Vec<StatusNotice>,
     pub(crate) places: Places,
+    orphans: Vec<Orphans>,
     operator_loops: Vec<RolloutLoop>,
     /// The pods of the HyperShift operator, and the things that explain them.
     operator_pods: Vec<PodState>,
@@ -108,7 +110,7 @@ impl FleetObservation {
             seen
         });
         let clusters = clusters.collect();
-        problems.extend(pools.keys().filter(|_| is_complete).map(|id| objects::orphans(id)));
+        let left_over = pools.into_iter().filter(|_| is_complete);
         let mut fleet = Self {
             clusters,
             problems,
@@ -117,6 +119,7 @@ impl FleetObservation {
             standby: around.standby.clone(),
             notices: Vec::new(),
             places: Places::default(),
+            orphans: left_over.map(|(cluster, pools)| Orphans::new(cluster, &pools)).collect(),
             operator_loops: around.operators.loops_in(OPERATOR_NAMESPACE),
             operator_pods: Vec::new(),
             nodes: around.nodes.get().cloned().unwrap_or_default(),
@@ -158,7 +161,6 @@ impl FleetObservation {
             let text = format!("{kind} cannot be listed: {error}");
             self.problems.push(Problem::failure(Scope::Whole, text).because(Reason::NotChecked));
         }
-        self.problems.sort_by_key(Problem::order);
     }
 
     /// Returns the status of all clusters at this time. This is a pure function.
@@ -166,27 +168,27 @@ impl FleetObservation {
     pub fn judge(&self, now: Timestamp) -> FleetStatus {
         let mut clusters: Vec<_> = self.clusters.iter().map(|seen| seen.judge(now)).collect();
         clusters.sort_unstable_by(|a, b| (b.severity, &a.cluster).cmp(&(a.severity, &b.cluster)));
-        let loops: Vec<_> = self.operator_loops.iter().filter_map(|it| it.problem(now)).collect();
+        let mut problems = self.problems.clone();
+        problems.extend(self.orphans.iter().filter_map(|it| it.problem(now)));
+        problems.extend(self.operator_loops.iter().filter_map(|it| it.problem(now)));
+        problems.sort_by_key(Problem::order);
+        let mut notices = self.notices.clone();
+        notices.extend(self.orphans.iter().filter_map(|it| it.notice(now)));
         FleetStatus {
             time: now,
             is_complete: self.is_complete,
             is_stale: self.freshness != Freshness::Fresh,
             is_from_files: false,
-            problems: self
-                .problems
-                .iter()
-                .chain(&loops)
-                .map(|problem| self.advise(problem, now))
-                .collect(),
+            problems: problems.into_iter().map(|problem| self.advise(problem, now)).collect(),
             shared: shared::among(&clusters),
-            notices: self.notices.clone(),
+            notices,
             clusters,
             standby: self.standby.clone(),
         }
     }
 
-    fn advise(&self, problem: &Problem, now: Timestamp) -> ProblemStatus {
-        let (mut problem, mut action) = (problem.clone(), problem.reason.next_action());
+    fn advise(&self, mut problem: Problem, now: Timestamp) -> ProblemStatus {
+        let mut action = problem.reason.next_action();
         if problem.scope == Scope::Files {
             action = NextAction::CollectDump;
         } else if problem.scope == Scope::HyperShiftOperator {

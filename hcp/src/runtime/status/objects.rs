@@ -486,14 +486,6 @@ pub(crate) fn stopped_api(namespace: &str) -> Problem {
     Problem::finding(Scope::Whole, text).because(Reason::Unavailable)
 }
 
-/// Describes node pools whose cluster does not exist.
-pub(crate) fn orphans(cluster: &str) -> Problem {
-    let text = format!(
-        "node pools name the cluster {cluster}, which is unknown; correct spec.clusterName"
-    );
-    Problem::finding(Scope::Whole, text).because(Reason::InvalidObject)
-}
-
 /// Returns `true` if a condition has the wrong status for its name. Newer operators add conditions.
 fn is_bad(condition: &Condition) -> bool {
     let Condition { kind, status, .. } = condition;

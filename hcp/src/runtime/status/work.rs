@@ -1,5 +1,6 @@
 //! [`Work`]: normal work of the operators. Within its deadline, it is progress and no problem.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use hcp_core::api::{HostedCluster, NodePool, UpdateHistory};
@@ -50,6 +51,8 @@ pub(super) enum Activity {
     Installation,
     AwaitingOperator,
     AwaitingControlPlane,
+    /// A pool has come before its cluster, or goes after its cluster.
+    AwaitingCluster,
     Rollout,
     /// The pods of the control plane are replaced, with the same release.
     Restart,
@@ -185,6 +188,12 @@ impl Work {
         Self::new(Activity::Restart, since, Some(RolloutPolicy::default().control_plane))
     }
 
+    pub(super) fn of_orphans(pools: &[Arc<NodePool>]) -> Self {
+        let changes = pools.iter().map(|pool| created_at(&**pool).max(deleted_at(&**pool)));
+        let limit = RolloutPolicy::default().start;
+        Self::new(Activity::AwaitingCluster, changes.min().flatten(), Some(limit))
+    }
+
     fn awaiting_operator(object: &impl Resource) -> Self {
         let created = created_at(object).filter(|_| object.meta().generation == Some(1));
         let limit = RolloutPolicy::default().start;
@@ -222,6 +231,7 @@ impl Work {
             Activity::Installation => "the installation",
             Activity::AwaitingOperator => "the wait for the HyperShift operator",
             Activity::AwaitingControlPlane => "the wait for the control plane",
+            Activity::AwaitingCluster => "the wait for that cluster",
             Activity::Rollout => "the rollout",
             Activity::Restart => "the restart of the control plane",
             Activity::Scaling => "the start or removal of machines",

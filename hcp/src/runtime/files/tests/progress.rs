@@ -181,3 +181,22 @@ fn files_are_not_judged_at_a_time_after_they_were_saved() {
         assert_eq!(fleet.severity() == Severity::Warning, judged == -16, "{fleet}");
     }
 }
+
+/// A tool may apply a pool before its cluster, and two lists are never read at the same moment.
+#[test]
+fn a_pool_may_come_before_its_cluster_or_go_after_it() {
+    for (created, deleted, expected) in [
+        (0, None, Severity::Ok),
+        (11, None, Severity::Warning),
+        (600, Some(1), Severity::Ok),
+        (600, Some(11), Severity::Warning),
+    ] {
+        let fleet = at_noon(&prod(|all| {
+            all[1]["spec"]["clusterName"] = "next".into();
+            all[1]["metadata"]["creationTimestamp"] = json!(minutes_ago(created));
+            all[1]["metadata"]["deletionTimestamp"] = json!(deleted.map(minutes_ago));
+        }));
+        assert_eq!(fleet.severity(), expected, "{created} {deleted:?}: {fleet}");
+        assert!(fleet.to_string().contains("the cluster clusters/next"), "{fleet}");
+    }
+}
