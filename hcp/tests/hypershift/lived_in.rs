@@ -2,17 +2,24 @@
 
 use std::time::Duration;
 
+use hcp_etcd::snapshot::Sha256Digest;
 use hcp_testkit::hypershift::CONTROL_PLANE;
 use hcp_testkit::{KubeAssets, eventually};
+use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::batch::v1::CronJob;
 use k8s_openapi::api::core::v1::{PersistentVolume, Secret};
 use kube::api::{Api, ListParams, PostParams};
 use kube::{Client, ResourceExt as _};
 use serde_json::{from_value, json};
+use sha2::{Digest as _, Sha256};
+use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 
 use crate::bed::{Bed, merge, until};
 use crate::ctl::Ctl;
+
+/// The annotation of the API server's pods that has the hash of their `EncryptionConfiguration`.
+const CONFIGURATION_HASH: &str = "kube-apiserver.hypershift.openshift.io/encryption-config-hash";
 
 pub(crate) async fn restore(bed: &Bed, ctl: &Ctl) {
     let _controllers = bed.management.start_hosted_controllers().await.unwrap();
@@ -75,7 +82,26 @@ async fn has_only_key(bed: &Bed, name: &str) {
         (is_active && status["targetKey"].is_null()).then_some(())
     };
     eventually(name, Duration::from_secs(12 * 60), has_ended).await.unwrap();
+    // After the status shows the end, the operator rolls the API server once more, to remove the old key.
+    until("a pod template with one key", async || has_template_with_one_key(bed).await).await;
+    let mut kubectl = bed.management.env().kubectl();
+    kubectl.args(["-n", CONTROL_PLANE, "rollout", "status", "deployment/kube-apiserver"]);
+    let rollout = spawn_blocking(move || kubectl.arg("--timeout=5m").status());
+    assert!(rollout.await.unwrap().unwrap().success());
     eprintln!("the only key is {name}");
+}
+
+async fn has_template_with_one_key(bed: &Bed) -> bool {
+    let secrets = Api::<Secret>::namespaced(bed.client(), CONTROL_PLANE);
+    let data = secrets.get("kas-secret-encryption-config").await.unwrap().data.unwrap();
+    let configuration = &data["config.yaml"].0;
+    let keys = String::from_utf8_lossy(configuration).matches("key-").count();
+    let digest = Sha256Digest::from(<[u8; 32]>::from(Sha256::digest(configuration)));
+
+    let deployments = Api::<Deployment>::namespaced(bed.client(), CONTROL_PLANE);
+    let template = deployments.get("kube-apiserver").await.unwrap().spec.unwrap().template;
+    let annotations = template.metadata.unwrap().annotations.unwrap();
+    keys == 1 && annotations[CONFIGURATION_HASH] == format!("sha256:{digest}")
 }
 
 async fn create_secret(secrets: &Api<Secret>, name: &str, key: &str) {
