@@ -17,7 +17,11 @@ use crate::snapshot::{RestoreError, rows};
 
 impl BackupStore {
     /// A backup needs no permission to list. Without one, only a later listing finds a loss.
-    pub(super) async fn past(&self, cluster: &str, openshift_id: Option<&str>) -> Option<Past> {
+    pub(in crate::backup) async fn past(
+        &self,
+        cluster: &str,
+        openshift_id: Option<&str>,
+    ) -> Option<Past> {
         self.read_past(cluster, openshift_id).await.unwrap_or_else(|error| {
             warn!(target: "hcp_etcd::unchecked", cluster, %error, "not checked whether etcd has lost data");
             None

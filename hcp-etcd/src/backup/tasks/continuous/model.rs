@@ -14,7 +14,7 @@ use object_store::throttle::{ThrottleConfig, ThrottledStore};
 use tokio::time::{Instant, sleep_until, timeout_at};
 use tokio_util::sync::CancellationToken;
 
-use self::world::{Shared, State, World};
+use self::world::{Shared, State, World, back_up_without_comparison};
 use super::Recorder;
 use super::etcd::Etcd as _;
 use crate::backup::formats::clock_watch::Times;
@@ -200,7 +200,7 @@ impl Run {
                 self.compact(margin);
             }
             Fault::Backup | Fault::HiddenRestore => {
-                drop(self.world.back_up(&self.store, PROD).await);
+                drop(back_up_without_comparison(&self.world, &self.store, PROD).await);
             }
             Fault::ClockAhead => self.step_clock(-3_600),
             _ => {}
@@ -288,8 +288,10 @@ impl Run {
 async fn each_fold_equals_the_ledger_or_is_refused_within_a_fault() {
     let (mut refused, mut passed, mut findings) = (0, 0, Vec::new());
     let scratch = tempfile::tempdir().unwrap();
-    // In the first one, a compaction after a restore leaves only an equal deletion.
-    for seed in [2_679].into_iter().chain(0..hcp_testkit::repeats(25, 5_000)) {
+    // Seed 2679: a compaction after a restore leaves only an equal deletion.
+    // Seeds 35 and 4644: the clock steps just after a backup, which then seems to lack recorded writes.
+    // Seed 2266: the cluster id changes while a recorder starts.
+    for seed in [2_679, 35, 4_644, 2_266].into_iter().chain(0..hcp_testkit::repeats(25, 5_000)) {
         let mut run = Run::new(seed);
         run.store.scratch = scratch.path().to_owned();
         let faults = [(); 3].map(|()| run.random.choice(Fault::ALL).unwrap());

@@ -1,8 +1,9 @@
 //! A played etcd with a clock, and the ledger of all its states.
 
 use std::collections::BTreeMap;
+use std::fs::File;
 use std::io::Seek as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,8 +12,10 @@ use jiff::{SignedDuration, Timestamp};
 use tokio::sync::watch::{Receiver, Sender};
 use tokio::time::{Instant, sleep};
 
+use crate::backup::formats::ancestry::Continuity;
 use crate::backup::formats::chain::owner;
 use crate::backup::formats::manifest::{Source, new_file};
+use crate::backup::history::placement::{Past, place_first};
 use crate::backup::history::retention::tests::backup;
 use crate::backup::tasks::continuous::etcd::{Etcd, Live, Watch};
 use crate::backup::{Backup, BackupError, BackupStore};
@@ -87,12 +90,28 @@ impl World {
     }
 
     fn change(&self, revision: u64) -> Change {
-        match self.history[usize::try_from(revision - 2).unwrap()] {
-            (key, Some(value)) => {
-                Change::put(&[key], &value.to_le_bytes(), [2, revision.cast_signed(), 1], 0)
+        let (key, value) = self.history[usize::try_from(revision - 2).unwrap()];
+        let Some(value) = value else { return Change::deletion(&[key]) };
+        // A backup compares each key's create revision and version. In etcd, a deletion resets both.
+        let mut created = 0;
+        let mut version = 0;
+        let rows = (2..=revision).zip(&self.history);
+        for (number, (_, written)) in rows.filter(|(_, (name, _))| *name == key) {
+            if version == 0 {
+                created = number;
             }
-            (key, None) => Change::deletion(&[key]),
+            version = written.map_or(0, |_| version + 1);
         }
+        let numbers = [created, revision, version].map(u64::cast_signed);
+        Change::put(&[key], &value.to_le_bytes(), numbers, 0)
+    }
+
+    /// Fails if the cluster id has changed since `find_member`, as the real client does.
+    fn check_cluster(&self, call: &'static str, live: &Live) -> Result<(), ApiError> {
+        if live.cluster_id == ClusterId::new(self.cluster_id) {
+            return Ok(());
+        }
+        Err(ApiError::new(call, member(), ApiErrorKind::Retry, "the cluster has another id"))
     }
 
     /// As in etcd, a row up to the compaction counts only if it is current at `revision`.
@@ -110,8 +129,8 @@ impl World {
         HashKv::new(crc32c::crc32c(&bytes), revision, self.compacted.cast_signed())
     }
 
-    fn snapshot(&self, cluster: &str) -> (Backup, Vec<u8>) {
-        let (mut fold, mut file) = (Fold::of_nothing(), tempfile::tempfile().unwrap());
+    fn snapshot(&self, cluster: &str) -> (Backup, File) {
+        let (mut fold, file) = (Fold::of_nothing(), tempfile::tempfile().unwrap());
         for revision in 2..=self.revision() {
             fold.add(revision, &[self.change(revision)]).unwrap();
         }
@@ -134,10 +153,30 @@ impl World {
             })),
             ..backup(0, 1, true)
         };
-        let mut bytes = Vec::new();
-        file.rewind().and_then(|()| std::io::copy(&mut file, &mut bytes)).unwrap();
-        (manifest, bytes)
+        (manifest, file)
     }
+}
+
+/// Takes a backup as an older version does: the manifest does not say if etcd still had the stored data.
+/// A listing must then decide that from times and revisions.
+pub(super) async fn back_up_without_comparison(
+    world: &Shared,
+    store: &BackupStore,
+    cluster: &str,
+) -> Result<Backup, BackupError> {
+    let (manifest, file) = world.borrow().snapshot(cluster);
+    upload(store, manifest, file).await
+}
+
+async fn upload(
+    store: &BackupStore,
+    manifest: Backup,
+    mut file: File,
+) -> Result<Backup, BackupError> {
+    let mut bytes = Vec::new();
+    file.rewind().and_then(|()| std::io::copy(&mut file, &mut bytes)).unwrap();
+    store.replace(&manifest.path(), bytes).await?;
+    store.publish(&manifest).await.map(|()| manifest)
 }
 
 #[async_trait]
@@ -153,13 +192,15 @@ impl Etcd for Sender<World> {
         Ok(Live { member: member(), cluster_id, owner: owner(cluster_id, None), position })
     }
 
-    async fn watch(&self, _: &Live, next: u64) -> Result<Box<dyn Watch>, ApiError> {
+    async fn watch(&self, live: &Live, next: u64) -> Result<Box<dyn Watch>, ApiError> {
+        self.borrow().check_cluster("Watch", live)?;
         let restarts = self.borrow().restarts;
         Ok(Box::new(Played { world: self.subscribe(), restarts, next, is_confirmed: true }))
     }
 
-    async fn hash_at(&self, _: &Live, revision: u64) -> Result<Hashed, ApiError> {
+    async fn hash_at(&self, live: &Live, revision: u64) -> Result<Hashed, ApiError> {
         let world = self.borrow();
+        world.check_cluster("HashKV", live)?;
         Ok(if revision < world.compacted {
             Hashed::Compacted
         } else {
@@ -173,9 +214,15 @@ impl Etcd for Sender<World> {
     }
 
     async fn back_up(&self, store: &BackupStore, cluster: &str) -> Result<Backup, BackupError> {
-        let (manifest, snapshot) = self.borrow().snapshot(cluster);
-        store.replace(&manifest.path(), snapshot).await?;
-        store.publish(&manifest).await.map(|()| manifest)
+        let past = store.past(cluster, None).await;
+        let (mut manifest, file) = self.borrow().snapshot(cluster);
+        let references = past.as_ref().map(Past::references).unwrap_or_default();
+        let surveyed = store.survey(file.try_clone().unwrap(), PathBuf::new(), references).await?;
+        match past {
+            Some(past) => past.place(&mut manifest, surveyed, Continuity::Unknown),
+            None => place_first(&mut manifest, surveyed),
+        }
+        upload(store, manifest, file).await
     }
 }
 
