@@ -53,6 +53,8 @@ struct Soak<'a> {
     /// They run only within [`Soak::beside`].
     recorders: Vec<BoxFuture<'static, ()>>,
     state: watch::Receiver<Recording>,
+    /// The revisions that [`Fault::Restore`] has undone.
+    lost: Range<u64>,
 }
 
 impl Fault {
@@ -191,6 +193,7 @@ impl Soak<'_> {
         etcd.wait_healthy(RECOVERY).await.unwrap();
         let restored = hcp::etcd::snapshot::verify(&file).unwrap().revision.cast_signed();
         ledger.rewind(restored);
+        self.lost = restored.cast_unsigned() + 1..reached.cast_unsigned() + 1;
         let mut client = etcd.client(0).await.unwrap();
         for revision in restored..=reached {
             client.put(format!("/restored/{revision}"), "", None).await.unwrap();
@@ -297,6 +300,7 @@ async fn each_fold_of_a_soak_equals_the_ledger_or_is_refused_within_a_fault() {
         ledger: &ledger,
         recorders,
         state,
+        lost: 0..0,
     };
     soak.start_recorder();
     soak.recover().await;
@@ -323,5 +327,13 @@ async fn each_fold_of_a_soak_equals_the_ledger_or_is_refused_within_a_fault() {
     let (store, mut ledger) = (open(weed.port()).await, ledger.lock().await);
     ledger.update().await.unwrap();
     judge(&store, &ledger, &times, &faults).await;
+
+    // `Fault::Restore` has lost acknowledged writes, and no later fault may hide that loss.
+    let refusal = store.index_at(PROD, Moment::Latest, "/end").await.map(drop).unwrap_err();
+    assert!(refusal.to_string().contains("etcd has lost data"), "{refusal}");
+    let (index, last_good) = store.index_at(PROD, Moment::LastGood, "/restored/").await.unwrap();
+    assert!(soak.lost.contains(&last_good.revision), "{last_good} is not in {:?}", soak.lost);
+    assert_eq!(index.entries().count(), 0);
+    store.accept_loss(PROD).await.unwrap();
     assert_eq!(store.index_at(PROD, Moment::Latest, "/end").await.unwrap().0.entries().count(), 1);
 }
