@@ -125,3 +125,20 @@ async fn the_frozen_decline_is_completed_by_the_next_backup() {
     let deletion = surveyed.deletion_since(declined).unwrap();
     assert_eq!((&*deletion.last_good, deletion.revision, deletion.keys), (full.id(), 21, 20));
 }
+
+#[cfg(feature = "compression")]
+#[tokio::test]
+async fn the_store_of_0_1_4_keeps_its_deletion_and_its_loss() {
+    let store = BackupStore::directory("tests/data/released/store-0.1.4").unwrap();
+    let backups = store.list("main").await.unwrap();
+    let [emptied, deleted, declined, full] = &backups[..] else { panic!("{backups:?}") };
+    assert_eq!(declined.continuity(), Some(Continuity::Yes(Evidence::Exact)));
+    assert_eq!(declined.decline().unwrap().last_deletion, 22);
+    assert_eq!(deleted.open_deletion().unwrap().last_good, full.id());
+    assert_eq!(emptied.cause_since(deleted), Some(Cause::Loss));
+    assert_eq!(full.source().settings.unwrap().auth.revision, Some(1));
+    Box::pin(store.choose("main", &DataChoice::At(Moment::Latest))).await.unwrap_err();
+    let good = Box::pin(store.choose("main", &DataChoice::At(Moment::LastGood))).await.unwrap();
+    assert_eq!(good.backup, *full);
+    Box::pin(store.check(full)).await.unwrap();
+}
