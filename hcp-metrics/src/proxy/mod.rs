@@ -62,6 +62,7 @@ mod merge;
 mod metrics;
 mod parameters;
 mod patient;
+mod pause;
 mod pem;
 mod pump;
 mod serve;
