@@ -51,6 +51,15 @@ impl Iterator for Unescaped<'_> {
         self.text = rest;
         Some(byte)
     }
+
+    /// Takes constant time, unless the value can end with an escaped newline.
+    #[inline]
+    fn last(self) -> Option<u8> {
+        match self.text.last()? {
+            b'n' if self.escaped => self.fold(None, |_, byte| Some(byte)),
+            byte => Some(*byte),
+        }
+    }
 }
 
 /// Writes `text` in quotes, with escapes where necessary.
@@ -75,6 +84,14 @@ mod tests {
         assert_eq!(unescape(r#"a\"b\\c\nd\te\"#), "a\"b\\c\nd\\te\\");
         assert_eq!(unescape(r"\\n"), "\\n");
         assert_eq!(unescape("é\\né"), "é\né");
+    }
+
+    #[test]
+    fn the_last_byte_is_that_of_the_unescaped_text() {
+        for text in ["", "n", r"\n", r"\\n", r"\\\n", r"a\\", r#"a\""#, r"\t"] {
+            let value = Unescaped { text: text.as_bytes(), escaped: true };
+            assert_eq!(value.last(), unescape(text).bytes().next_back(), "{text}");
+        }
     }
 
     #[test]

@@ -378,7 +378,7 @@ mod tests {
         let sources =
             prop::collection::vec(prop::sample::select(&["__name__", "a", "b"][..]), 0..4);
         let regex = prop::sample::select(
-            &["", "x.*", ".*;x", "x;y", "(x|y)(;(x|y))*", "a", "x)|(y", "[^x]*", "x(.*)"][..],
+            &["", "x.*", ".*;x", "x;y", "(x|y)(;(x|y))*", "a", "x)|(y", "[^x]*", "x(.*)", ".+;"][..],
         );
         let separator = prop::sample::select(&[";", "", "x"][..]);
         let name_regex =

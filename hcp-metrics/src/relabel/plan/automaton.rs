@@ -28,6 +28,10 @@ pub(super) struct Automaton {
     firsts: Vec<Option<usize>>,
     /// The answer of [`Self::is_settled`] for each state.
     settled: Vec<bool>,
+    /// `true` for each byte that can end a match. `None` if a look at the last byte saves no time.
+    last_bytes: Option<Box<[bool; 256]>>,
+    /// The answer of [`Self::first`] if no pattern matches.
+    unmatched: usize,
 }
 
 /// The state of an automaton after the bytes that it has read.
@@ -59,14 +63,28 @@ impl Automaton {
         let dfa = dense::Builder::new().configure(config).build_from_nfa(&nfa).ok()?;
         let config = start::Config::new().anchored(Anchored::Yes);
         let start = State(dfa.start_state(&config).ok()?);
-        let mut this = Self { dfa, start, firsts: Vec::new(), settled: Vec::new() };
-        this.find_firsts(matching);
+        let mut this = Self {
+            dfa,
+            start,
+            firsts: Vec::new(),
+            settled: Vec::new(),
+            last_bytes: None,
+            unmatched: if matching { patterns.len() } else { 0 },
+        };
+        let states = this.find_firsts(matching);
+        this.last_bytes = this.find_last_bytes(&states);
         Some(this)
     }
 
-    fn find_firsts(&mut self, matching: bool) {
-        let classes = self.dfa.byte_classes().representatives(..);
-        let bytes: Vec<_> = classes.filter_map(Unit::as_u8).collect();
+    /// Returns one byte of each class of bytes that the automaton treats alike.
+    fn representatives(&self) -> Vec<u8> {
+        self.dfa.byte_classes().representatives(..).filter_map(Unit::as_u8).collect()
+    }
+
+    /// Fills `firsts` and `settled`. Returns all states that a text can lead to.
+    fn find_firsts(&mut self, matching: bool) -> Vec<State> {
+        let bytes = self.representatives();
+        let mut states = Vec::new();
         let mut open = vec![self.start];
         while let Some(state) = open.pop() {
             let index = self.index(state);
@@ -79,8 +97,37 @@ impl Automaton {
                 self.settled.resize(self.firsts.len(), false);
                 self.settled[index] = self.is_loop(state);
                 open.extend(bytes.iter().map(|byte| self.next(state, *byte)));
+                states.push(state);
             }
         }
+        states
+    }
+
+    fn find_last_bytes(&self, states: &[State]) -> Option<Box<[bool; 256]>> {
+        let classes = self.dfa.byte_classes();
+        let bytes = self.representatives();
+        let mut ends_match = [false; 256];
+        let mut reads_long_texts = false;
+        for &state in states {
+            for &byte in &bytes {
+                let next = self.next(state, byte);
+                ends_match[usize::from(classes.get(byte))] |= self.first(next) != self.unmatched;
+                reads_long_texts |= next == state && !self.is_settled(state);
+            }
+        }
+        let mut last_bytes = Box::new([false; 256]);
+        for byte in 0..=u8::MAX {
+            last_bytes[usize::from(byte)] = ends_match[usize::from(classes.get(byte))];
+        }
+        // Without a loop such as `.+`, the first bytes of a text already settle the result.
+        (reads_long_texts && last_bytes[..0x80].contains(&false)).then_some(last_bytes)
+    }
+
+    /// Returns the answer of [`Self::first`] if the last byte of a text is enough to know it.
+    #[inline]
+    pub(super) fn first_by_last_byte(&self, last: impl FnOnce() -> Option<u8>) -> Option<usize> {
+        let last_bytes = self.last_bytes.as_ref()?;
+        (!last_bytes[usize::from(last()?)]).then_some(self.unmatched)
     }
 
     /// Returns `true` if every character leads back to the state, as after a mismatch or within a final `.*`.
@@ -192,6 +239,23 @@ mod tests {
         {
             let end = automaton.feed(automaton.start(), text.as_bytes());
             assert_eq!(automaton.matches(end).count(), matches, "{text}");
+        }
+    }
+
+    #[test]
+    fn the_last_byte_answers_only_if_no_match_can_end_with_it() {
+        for (patterns, last, first) in [
+            (&[".+;"][..], b'x', Some(1)),
+            (&[".+;"], b';', None),
+            (&[".+;", ".*[xy]"], b'x', None),
+            (&[".+;", ".*[xy]"], b'z', Some(2)),
+            (&[".+é"], 0xa9, None),
+            (&[".+;.*"], b'x', None),
+            (&["a;b"], b'x', None),
+        ] {
+            let automaton = automaton(patterns).unwrap();
+            assert_eq!(automaton.first_by_last_byte(|| Some(last)), first, "{patterns:?}");
+            assert_eq!(automaton.first_by_last_byte(|| None), None, "{patterns:?}");
         }
     }
 

@@ -299,9 +299,14 @@ impl Plans {
             let drops = match *open {
                 Open::Group(group, state) => {
                     let group = &planner.groups[group];
-                    let open = group.known..steps[group.steps[0]].sources.len();
-                    let add = |state, name: &str| group.automaton.feed_from(state, value(name));
-                    group.drops(group.feed(steps, state, open, add))
+                    let sources = &steps[group.steps[0]].sources;
+                    let last_byte = || value(sources.last()?).last();
+                    if let Some(first) = group.automaton.first_by_last_byte(last_byte) {
+                        group.steps.get(first).copied()
+                    } else {
+                        let add = |state, name: &str| group.automaton.feed_from(state, value(name));
+                        group.drops(group.feed(steps, state, group.known..sources.len(), add))
+                    }
                 }
                 Open::Single(index) => {
                     steps[index].drops(&value, &mut self.joined).then_some(index)
