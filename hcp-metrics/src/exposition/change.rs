@@ -232,7 +232,9 @@ impl Changer {
         let (line, mut pending) = (&self.text.as_bytes()[..self.verbatim], 0..0);
         for output in &program.outputs {
             let value = self.values[output.slot].clone();
-            if value.is_empty() || output.slot == self.name {
+            let was_empty =
+                (1..=last).contains(&output.slot) && self.inputs[output.slot].is_empty();
+            if (value.is_empty() && !was_empty) || output.slot == self.name {
                 continue;
             }
             let separator = std::mem::replace(&mut separator, b',');

@@ -106,6 +106,10 @@ impl Decider {
         }
     }
 
+    pub(super) const fn rules(&self) -> &Rules {
+        self.applier.rules()
+    }
+
     /// Returns the target's labels, sorted and without repeated names.
     pub(super) const fn target(&self) -> &TargetLabels {
         &self.target

@@ -192,9 +192,8 @@ impl Engine {
                         out,
                     );
                 }
-                let rest = &buffer[self.tokens.series.end..line.end];
-                rewrite(labels, rest, out);
-                if !rest.ends_with(b"\n") && self.family.holds_any() {
+                rewrite(labels, self.decider.rules(), &self.tokens, &buffer[..line.end], out);
+                if !line.of(buffer).ends_with(b"\n") && self.family.holds_any() {
                     // The last line may lack its newline, and comments that are held back follow it.
                     out.push(b'\n');
                 }

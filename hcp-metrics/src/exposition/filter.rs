@@ -9,7 +9,8 @@ use crate::relabel::Rules;
 ///
 /// Kept lines are copied byte for byte, and the target's labels are added after those of the line. A series is written anew only if a
 /// rule changes its labels, or if the target has a label of the same name. Then the labels are sorted by name; value, timestamp and
-/// exemplar stay as they were. Without rules and target labels, the output equals the input.
+/// exemplar stay as they were. So does an empty label, unless a rule sets or removes it.
+/// Without rules and target labels, the output equals the input.
 ///
 /// `HELP`, `TYPE` and `UNIT` lines are held back until the first sample of their family is kept, and dropped if none is kept. If a
 /// family has no samples at all, its metadata is kept, unless rules that read only the metric name would drop every sample of the

@@ -2,12 +2,47 @@
 
 use super::TargetLabels;
 use super::escape::quote;
+use super::lexer::SampleTokens;
 use crate::label::{Labels, METRIC_NAME, NameScheme};
+use crate::relabel::Rules;
 
-/// Writes `labels` as a series, followed by `rest`: the bytes of the original line after its series.
+/// Calls `write` for each label of a changed series but its metric name, in the order of the names.
+///
+/// `empty` has the names of the labels that the target wrote without a value. They stay, unless a
+/// rule sets them, or `labeldrop` or `labelkeep` removes them. With `honor_labels`, such a label
+/// keeps the scraper from adding its own, as Pushgateway's `instance=""` does.
+pub(crate) fn write_labels<N: AsRef<str> + Ord>(
+    labels: &Labels,
+    empty: impl Iterator<Item = N>,
+    rules: &Rules,
+    mut write: impl FnMut(&str, &str),
+) {
+    let stays = |name: &str| !name.is_empty() && labels.get(name).is_none() && !rules.removes(name);
+    let mut empty: Vec<_> = empty.filter(|name| stays(name.as_ref())).collect();
+    empty.sort_unstable();
+    empty.dedup();
+    let mut empty = empty.iter().map(N::as_ref).peekable();
+    for (name, value) in labels.iter().filter(|(name, _)| *name != METRIC_NAME) {
+        while let Some(earlier) = empty.next_if(|earlier| *earlier < name) {
+            write(earlier, "");
+        }
+        write(name, value);
+    }
+    for name in empty {
+        write(name, "");
+    }
+}
+
+/// Writes `sample` with new labels. `buffer` ends with the line of the sample.
 ///
 /// Names that are invalid in Prometheus 2 are quoted. A quoted metric name is written within the braces.
-pub(crate) fn rewrite(labels: &Labels, rest: &[u8], out: &mut Vec<u8>) {
+pub(crate) fn rewrite(
+    labels: &Labels,
+    rules: &Rules,
+    sample: &SampleTokens,
+    buffer: &[u8],
+    out: &mut Vec<u8>,
+) {
     let name = labels.get(METRIC_NAME).unwrap_or_default();
     let bare = NameScheme::Legacy.allows_metric(name);
     if bare {
@@ -22,13 +57,15 @@ pub(crate) fn rewrite(labels: &Labels, rest: &[u8], out: &mut Vec<u8>) {
         separate(out);
         quote(name, out);
     }
-    for (name, value) in labels.iter().filter(|(name, _)| *name != METRIC_NAME) {
+    let empty = sample.labels.iter().filter(|label| label.value.span.of(buffer).is_empty());
+    write_labels(labels, empty.map(|label| label.name.text(buffer)), rules, |name, value| {
         separate(out);
         write_label(name, value, out);
-    }
+    });
     if open {
         out.push(b'}');
     }
+    let rest = &buffer[sample.series.end..];
     // The text format allows a value directly after a closing brace, without a blank.
     if !matches!(rest.first(), Some(b' ' | b'\t')) {
         out.push(b' ');

@@ -128,6 +128,11 @@ impl Rules {
         self.steps().iter().all(|step| step.action.is_filter() || step.ignores(METRIC_NAME))
     }
 
+    /// Returns `true` if a `labeldrop` or a `labelkeep` removes the label.
+    pub(crate) fn removes(&self, label: &str) -> bool {
+        self.steps().iter().any(|step| step.removes(label))
+    }
+
     /// Returns `true` if no rule changes a label.
     #[must_use]
     pub fn is_filter(&self) -> bool {

@@ -169,8 +169,12 @@ impl Step {
     /// Returns `true` if the step can set or remove the label.
     #[cfg(any(feature = "files", feature = "usage"))]
     pub(crate) fn may_change(&self, label: &str) -> bool {
-        let removes = matches!(self.action, Action::LabelDrop | Action::LabelKeep);
-        self.may_set(label) || (removes && !self.ignores(label))
+        self.may_set(label) || self.removes(label)
+    }
+
+    /// Returns `true` if the step removes the label because of its name.
+    pub(super) fn removes(&self, label: &str) -> bool {
+        matches!(self.action, Action::LabelDrop | Action::LabelKeep) && !self.ignores(label)
     }
 
     /// Returns the labels that the step reads by their names.

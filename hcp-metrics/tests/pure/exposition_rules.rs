@@ -135,7 +135,7 @@ fn target_labels_come_before_the_rules() {
     let honor = FilterOptions::default().with_target_labels(target.with_honor(true));
     assert_eq!(
         filtered(&[], &honor, "a{job=\"x\"} 1\na{job=\"\"} 2\na 3\n").0,
-        "a{instance=\"a:1\",job=\"x\"} 1\na{instance=\"a:1\"} 2\na{instance=\"a:1\",job=\"etcd\"} 3\n"
+        "a{instance=\"a:1\",job=\"x\"} 1\na{instance=\"a:1\",job=\"\"} 2\na{instance=\"a:1\",job=\"etcd\"} 3\n"
     );
 }
 

@@ -294,13 +294,26 @@ fn values_are_escaped() {
     );
 }
 
+/// With `honor_labels`, Pushgateway's `instance=""` keeps Prometheus from adding its own `instance`.
 #[test]
-fn a_rewritten_series_has_no_empty_labels() {
+fn an_empty_label_stays_unless_a_rule_sets_or_removes_it() {
+    let drop = |regex| by_label_name(Action::LabelDrop, regex);
+    for (rule, expected) in [
+        (drop("b"), r#"a{instance="",z=""}"#),
+        (drop("b|z"), r#"a{instance=""}"#),
+        (by_label_name(Action::LabelKeep, "__name__|z"), r#"a{z=""}"#),
+        (replace([], "", "b", ""), r#"a{instance="",z=""}"#),
+        (replace([], "", "z", "y"), r#"a{b="1",instance="",z="y"}"#),
+        (replace([], "", "x", "y"), r#"a{b="1",instance="",x="y",z=""}"#),
+    ] {
+        // Only the exact lexer reads the second form.
+        for series in [r#"a{b="1",instance="",z=""}"#, r#"a{ z="", instance="", b="1" }"#] {
+            let output = text(std::slice::from_ref(&rule), &format!("{series} 1\n").repeat(8));
+            assert_eq!(output, format!("{expected} 1\n").repeat(8), "{rule:?}");
+        }
+    }
     let mark = [replace([], "", "x", "y")];
-    assert_eq!(
-        text(&mark, "a{b=\"1\",c=\"\"} 1\na{b=\"1\",b=\"\"} 2\n"),
-        "a{b=\"1\",x=\"y\"} 1\na{x=\"y\"} 2\n"
-    );
+    assert_eq!(text(&mark, "a{b=\"1\",b=\"\",b=\"\"} 2\n"), "a{b=\"\",x=\"y\"} 2\n");
 }
 
 /// Prometheus rejects the scrape. If the second label were silently removed, the sample would belong to another series.

@@ -41,6 +41,17 @@ fn one(name: &str, labels: &str, bounds: &[f64], is_native: bool) -> Vec<u8> {
 }
 
 #[test]
+fn an_empty_label_stays_unless_a_rule_sets_or_removes_it() {
+    let body = one("h", "a=1 instance= z=", &[0.5], true);
+    for (rule, expected) in [
+        (Rule::new(Action::LabelDrop).with_regex("a|z"), "instance="),
+        (set("z", "a", "$1"), "a=1 instance= z=1"),
+    ] {
+        assert_eq!(filter(&[rule], &body), Ok(one("h", expected, &[0.5], true)));
+    }
+}
+
+#[test]
 fn rules_see_each_series_of_a_histogram() {
     let all = &[0.5, 1.0];
     let body = one("h", "a=1 b=2", all, true);

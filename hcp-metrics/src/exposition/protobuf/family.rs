@@ -33,7 +33,7 @@ impl Family {
         let collisions = Collisions::new(&rules, options);
         let judge = Judge::new(rules, options);
         Self {
-            output: Output::new(judge.decider.target(), collisions),
+            output: Output::new(judge.decider.rules().clone(), judge.decider.target(), collisions),
             judge,
             max_field_bytes: options.max_line_bytes,
             max_bytes: options.max_family_bytes,

@@ -85,6 +85,12 @@ impl<'a> Metric<'a> {
         self.labels.iter().map(move |(name, value)| (text(name), text(value)))
     }
 
+    /// Returns the names of the labels without a value.
+    pub(super) fn empty_names(&self) -> impl Iterator<Item = &str> {
+        let empty = self.labels.iter().filter(|(_, value)| value.is_empty());
+        empty.map(|(name, _)| std::str::from_utf8(name).unwrap_or_default())
+    }
+
     /// Returns the content of the histogram or summary.
     pub(super) fn composite(&self) -> &'a [u8] {
         let content = fields(self.bytes).find_map(|field| match field.value {

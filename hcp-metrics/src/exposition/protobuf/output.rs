@@ -4,8 +4,10 @@ use super::metric::{Forms, Metric};
 use super::schema::{FAMILY_METRIC, FAMILY_NAME, FAMILY_TYPE, KINDS, put_label};
 use super::wire::{put_bytes, put_delimited, put_message, put_number};
 use crate::exposition::collisions::Collisions;
+use crate::exposition::rewrite::write_labels;
 use crate::exposition::{Counts, MetricKind, TargetLabels};
 use crate::label::{Labels, METRIC_NAME};
+use crate::relabel::Rules;
 
 /// The number of new families that are searched for the name of a metric.
 const MOST_OPEN: usize = 8;
@@ -18,6 +20,7 @@ pub(super) struct Output {
     others: Vec<Draft>,
     /// The families that were encoded early, because `others` had reached its size limit.
     closed: Vec<u8>,
+    rules: Rules,
     target: Vec<(String, String)>,
     /// The labels of the target, encoded.
     added: Vec<u8>,
@@ -46,7 +49,7 @@ pub(super) struct Head<'a> {
 }
 
 impl Output {
-    pub(super) fn new(target: &TargetLabels, collisions: Option<Collisions>) -> Self {
+    pub(super) fn new(rules: Rules, target: &TargetLabels, collisions: Option<Collisions>) -> Self {
         let (target, mut added) = (target.labels.clone(), Vec::new());
         for (name, value) in target.iter().filter(|(_, value)| !value.is_empty()) {
             put_label(name, value, &mut added);
@@ -57,6 +60,7 @@ impl Output {
             own,
             others: Vec::new(),
             closed: Vec::new(),
+            rules,
             target,
             added,
             collisions,
@@ -97,9 +101,9 @@ impl Output {
         draft.has_metrics = true;
         put_message(FAMILY_METRIC, &mut draft.fields, |out| {
             if let Some(labels) = head.changed {
-                for (name, value) in labels.iter().filter(|(name, _)| *name != METRIC_NAME) {
+                write_labels(labels, metric.empty_names(), &self.rules, |name, value| {
                     put_label(name, value, out);
-                }
+                });
             } else {
                 metric.write_labels(out);
                 out.extend_from_slice(&self.added);
