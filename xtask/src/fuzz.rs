@@ -7,7 +7,8 @@ use crate::error::{Error, Result};
 use crate::run::{Run, root, shown};
 
 /// All targets. `fuzz/targets/NAME.rs` reads the input, and `fuzz/checks/NAME.rs` has the properties that must hold.
-pub(crate) const TARGETS: &[&str] = &["lexer", "rules", "regex", "proxy", "protobuf", "snapshot"];
+pub(crate) const TARGETS: &[&str] =
+    &["lexer", "marks", "rules", "regex", "proxy", "protobuf", "snapshot"];
 
 /// The compiler flags of cargo-fuzz, but without sanitizers, because the fuzzed code contains no `unsafe`.
 const FLAGS: &[&str] = &[

@@ -16,39 +16,45 @@ use crate::relabel::Rules;
 /// The number of series that are remembered. Their table takes 9 MiB.
 const MOST_SERIES: usize = 900_000;
 
+/// Hashes labels. Its seed is random, and its clones share the seed.
+#[derive(Clone, Debug, Default)]
+pub(super) struct LabelHasher(DefaultHashBuilder);
+
 /// The hashes of the kept series.
 #[derive(Debug)]
 pub(super) struct Collisions {
-    hasher: DefaultHashBuilder,
+    hasher: LabelHasher,
     seen: HashTable<u64>,
     keeps_names: bool,
+}
+
+impl LabelHasher {
+    /// Returns the hash of a label. An empty value counts as a missing label.
+    #[inline(always)]
+    pub(super) fn label(&self, name: &[u8], value: &[u8]) -> u64 {
+        match (name, value) {
+            (_, b"") => 0,
+            // Most series are buckets, and only this label is hashed for each of them.
+            (b"le", _) => self.0.hash_one(value),
+            _ => self.0.hash_one((name, value)),
+        }
+    }
 }
 
 impl Collisions {
     /// Returns `None` if the check is off, or if the rules change no label.
     pub(super) fn new(rules: &Rules, options: &FilterOptions) -> Option<Self> {
         (options.check_collisions && !rules.is_filter()).then(|| Self {
-            hasher: DefaultHashBuilder::default(),
+            hasher: LabelHasher::default(),
             seen: HashTable::new(),
             keeps_names: rules.keeps_names(),
         })
     }
 
-    /// Returns the hash of a label. An empty value counts as a missing label.
-    #[inline(always)]
-    fn hash_label(&self, name: &[u8], value: &[u8]) -> u64 {
-        match (name, value) {
-            (_, b"") => 0,
-            // Most series are buckets, and only this label is hashed for each of them.
-            (b"le", _) => self.hasher.hash_one(value),
-            _ => self.hasher.hash_one((name, value)),
-        }
-    }
-
     /// Returns the hash of a series. It is a sum, because the order of labels has no meaning.
     pub(super) fn hash<T: AsRef<[u8]>>(&self, labels: impl Iterator<Item = (T, T)>) -> u64 {
         labels
-            .map(|(name, value)| self.hash_label(name.as_ref(), value.as_ref()))
+            .map(|(name, value)| self.hasher.label(name.as_ref(), value.as_ref()))
             .fold(0, u64::wrapping_add)
     }
 

@@ -1,6 +1,7 @@
 //! Applies the rules to one sample.
 
 use super::change::{Changer, Effect};
+use super::cuts::Cuts;
 use super::escape::Unescaped;
 use super::lexer::SampleTokens;
 use super::quick::{Quick, QuickLine};
@@ -163,6 +164,22 @@ impl Decider {
             &self.target.labels,
             bound_label(self.compat, kind),
         )
+    }
+
+    /// Plans the cuts for the series that `quick` has just read. Returns `false` if its siblings
+    /// need [`Self::change`].
+    #[inline(never)]
+    pub(super) fn plan_cuts(&mut self, cuts: &mut Cuts, quick: &Quick, series: &[u8]) -> bool {
+        if !self.target.labels.is_empty() {
+            return false;
+        }
+        let name = |input: usize| match input {
+            0 => METRIC_NAME.as_bytes(),
+            _ => &series[quick.label_name(input - 1)],
+        };
+        self.changer.forget_names();
+        let runner = self.applier.runner(1 + quick.label_count(), name);
+        runner.is_some_and(|runner| cuts.plan(runner.program, quick, series))
     }
 
     /// Returns `true` if the metric name has settled the decision about the current line.

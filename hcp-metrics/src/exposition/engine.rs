@@ -1,17 +1,19 @@
 //! Filters buffers that begin at the start of a line.
 
 mod run;
+mod siblings;
 #[cfg(test)]
 mod tests;
 mod totals;
 
 use fearless_simd::Level;
 
+use super::cuts::Cuts;
 use super::decide::{Decider, Decision};
 use super::family::{Childless, Family};
 use super::followers::FollowerLog;
 use super::lexer::{self, Line, LineKind, SampleTokens, Span, Stop};
-use super::quick::Quick;
+use super::quick::{Marks, Quick};
 use super::rename::Renamer;
 use super::rewrite::{insertion, rewrite};
 use super::scan::with_level;
@@ -26,8 +28,10 @@ pub(crate) struct Engine {
     decider: Decider,
     tokens: SampleTokens,
     quick: Quick,
+    marks: Marks,
+    cuts: Cuts,
     /// The instructions of the quick lexer. Tests use `None` to leave all lines to the exact lexer.
-    level: Option<Level>,
+    pub(super) level: Option<Level>,
     family: Family,
     renamer: Option<Renamer>,
     /// The type in the last `TYPE` line, whatever family that line is about.
@@ -52,6 +56,8 @@ impl Engine {
             decider,
             tokens: SampleTokens::default(),
             quick,
+            marks: Marks::new(),
+            cuts: Cuts::default(),
             level: Some(Level::new()),
             family: Family::default(),
             renamer,
@@ -73,6 +79,8 @@ impl Engine {
     ) -> Result<usize, ExpositionError> {
         let mut start = 0;
         self.quick.reset();
+        // An attempt at the end of the last buffer can have failed only for lack of bytes.
+        self.marks.back_off(false);
         while start < buffer.len() {
             if let Some(level) = self.level.filter(|_| !self.eof) {
                 start = with_level!(level, simd => self.quick_lines(simd, buffer, start, out));

@@ -1,5 +1,9 @@
 //! The streaming filter.
 
+mod lexers;
+#[cfg(test)]
+mod tests;
+
 use super::collisions::TextCollisions;
 use super::engine::{Engine, as_u64};
 use super::{Counts, ExpositionError, FilterOptions};
@@ -63,7 +67,7 @@ impl Filter {
     pub fn new(rules: Rules, options: FilterOptions) -> Self {
         let collisions = TextCollisions::new(&rules, &options);
         let mut engine = Engine::new(rules, options);
-        engine.followers.is_on = collisions.is_some();
+        engine.followers.hasher = collisions.as_ref().map(TextCollisions::hasher);
         Self { engine, collisions, carry: Vec::new(), retry_at: 0, skipping: false, failed: None }
     }
 

@@ -10,6 +10,7 @@
 mod change;
 mod collisions;
 mod counts;
+mod cuts;
 mod decide;
 mod engine;
 mod error;

@@ -2,19 +2,20 @@
 //!
 //! Neighbouring lines of an exposition are nearly equal: the buckets of a histogram differ only in `le` and in their value. The lexer
 //! compares each line with the previous one, and reads on from the first label that differs. It expects the labels after that one to
-//! have the same names as before.
+//! have the same names as before. Once a name repeats, [`Marks`] reads whole runs of such lines.
 //!
 //! The lexer knows only a part of the grammar that both formats share: no blanks between tokens, no escapes in names, no exemplars, no
 //! numbers that could overflow, and no repeated labels. For every other line it returns [`None`], and the exact lexer reads that line
 //! from its start. The quick lexer therefore never reports an error.
 #![expect(clippy::inline_always, reason = "see `scan`")]
 
-mod siblings;
+mod marks;
 
 use std::ops::Range;
 
 use fearless_simd::Simd;
 
+pub(super) use self::marks::Marks;
 use super::MetricKind;
 use super::escape::Unescaped;
 use super::scan::{
@@ -79,8 +80,6 @@ struct Label {
     escaped: bool,
     /// One bit for each name up to this one; see [`bit`].
     names: u64,
-    /// The bytes from `start` on. Only those before the value matter.
-    key: [u8; WIDTH],
 }
 
 impl Label {
@@ -91,32 +90,6 @@ impl Label {
 
     const fn value(&self) -> Range<usize> {
         self.value..self.end
-    }
-
-    /// Returns `true` if `text` begins with this label, and a plain value of the same length. Both must fit into a block.
-    #[inline(always)]
-    fn stays<S: Simd>(&self, simd: S, text: &[u8]) -> bool {
-        let (key, end) = (self.value - self.start, self.end - self.start);
-        let Some(bytes) = text.first_chunk().filter(|_| end < WIDTH) else { return false };
-        let block = Block::new(simd, bytes);
-        let in_key = (1 << key) - 1;
-        let stops = (block.differences(Block::new(simd, &self.key)) & in_key)
-            | (block.outside(Class::PlainUntil(b'"')) & !in_key);
-        stops.trailing_zeros() as usize >= end && bytes[end] == b'"'
-    }
-
-    /// Returns the place of the closing quote if `text` begins with this label. Its name must be short, and its value short and plain.
-    #[inline(always)]
-    fn recurs<S: Simd>(&self, simd: S, text: &[u8]) -> Option<usize> {
-        let (window, key) = (text.first_chunk::<{ 2 * WIDTH }>()?, self.value - self.start);
-        let differences =
-            Block::new(simd, &self.key).differences(Block::new(simd, window.first_chunk()?));
-        if key >= WIDTH || (differences.trailing_zeros() as usize) < key {
-            return None;
-        }
-        let value = Block::new(simd, window[key..].first_chunk()?);
-        let end = key + value.outside(Class::PlainUntil(b'"')).trailing_zeros() as usize;
-        (window[end] == b'"').then_some(end)
     }
 }
 
@@ -142,9 +115,6 @@ const MOST_LABELS: usize = 64;
 
 /// The number of blocks that [`take_alike`] compares at once. Most lines of kube-apiserver fit.
 const HEAD_BLOCKS: usize = 7;
-
-/// The number of labels from which a call of [`move_labels`] saves time.
-const MANY_LABELS: usize = 5;
 
 /// Returns a bit for a name. Names of one series rarely have the same bit.
 #[inline(always)]
@@ -322,9 +292,23 @@ impl Quick {
     }
 
     /// Returns the place of a label's name in the line.
+    #[inline]
     pub(super) fn label_name(&self, index: usize) -> Range<usize> {
         let name = self.labels[index].name();
         self.block + name.start..self.block + name.end
+    }
+
+    /// Returns the place of the brace or comma before a label in the line.
+    #[inline]
+    pub(super) fn label_start(&self, index: usize) -> usize {
+        self.block + self.labels[index].start
+    }
+
+    /// Returns the place of a label's value in the line.
+    #[inline]
+    pub(super) fn label_value(&self, index: usize) -> Range<usize> {
+        let value = self.labels[index].value();
+        self.block + value.start..self.block + value.end
     }
 
     /// Returns the places of the values in the line, with `true` for those that have escapes.
@@ -348,11 +332,6 @@ impl Quick {
         let mut count = self.labels.iter().rposition(is_read).map_or(0, |last| last + 1);
         let mut at = count.checked_sub(1).map_or(0, |last| self.labels[last].end + 1);
         // The other labels of the previous line probably follow, with other values.
-        if self.labels.len() - count >= MANY_LABELS {
-            let labels = &mut self.labels[count..];
-            let (found, end) = vectorized!(simd, move_labels(simd, labels, block, at));
-            (at, count) = (end, count + found);
-        }
         for label in &mut self.labels[count..] {
             let length = label.value - label.start;
             if !is_equal(simd, (before, label.start), (block, at), length) {
@@ -398,15 +377,7 @@ impl Quick {
         let (value, names) = (equals + 2, names | bit(name));
         let (end, escaped) = skip_value(simd, block, value)?;
         self.added += 1;
-        self.labels.push(Label {
-            start: at,
-            value,
-            end,
-            quoted,
-            escaped,
-            names,
-            key: Block::at(simd, block, at).bytes(),
-        });
+        self.labels.push(Label { start: at, value, end, quoted, escaped, names });
         Some(end + 1)
     }
 
@@ -420,30 +391,6 @@ impl Quick {
             && self.labels.iter().all(|label| &block[label.name()] != name)
             && self.reserved.iter().all(|reserved| reserved.as_bytes() != name)
     }
-}
-
-/// Updates the places of labels as long as they recur from `at` on. Returns their number, and the place after them.
-#[inline(always)]
-fn move_labels<S: Simd>(
-    simd: S,
-    labels: &mut [Label],
-    block: &[u8],
-    mut at: usize,
-) -> (usize, usize) {
-    let mut rest = &block[at..];
-    for (count, label) in labels.iter_mut().enumerate() {
-        // Ids, hashes and unchanged values keep their length. The processor then need not wait for the end of the value.
-        let end = if label.stays(simd, rest) {
-            Some(label.end - label.start)
-        } else {
-            label.recurs(simd, rest)
-        };
-        let Some(end) = end else { return (count, at) };
-        (label.start, label.value) = (at, at + label.value - label.start);
-        (label.end, label.escaped) = (at + end, false);
-        (rest, at) = (&rest[end + 1..], at + end + 1);
-    }
-    (labels.len(), at)
 }
 
 /// Returns the place of the quote that closes a label value, and `true` if the value has escapes.

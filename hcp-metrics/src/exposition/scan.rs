@@ -103,6 +103,12 @@ impl<S: Simd> Block<S> {
         !bits(self.0.simd_eq(other.0))
     }
 
+    /// Sets the bits in which two blocks differ, as far as `mask` has them.
+    #[inline(always)]
+    pub(super) fn add_differences(self, one: Self, other: Self, mask: Self) -> Self {
+        Self(self.0 | ((one.0 ^ other.0) & mask.0))
+    }
+
     /// Marks the bytes that are not in the class.
     #[inline(always)]
     pub(super) fn outside(self, class: Class) -> u32 {
@@ -137,20 +143,6 @@ pub(super) fn skip<S: Simd>(simd: S, text: &[u8], mut at: usize, class: Class) -
             others => return at + others.trailing_zeros() as usize,
         }
     }
-}
-
-/// Returns the length of the first line with its newline, if the line ends within a whole block. It must be ASCII, without backslashes
-/// and control characters.
-#[inline(always)]
-pub(super) fn plain_line_length<S: Simd>(simd: S, text: &[u8]) -> Option<usize> {
-    for (index, block) in text.as_chunks().0.iter().enumerate() {
-        let stops = Block::new(simd, block).outside(Class::PlainUntil(b'\\'));
-        if stops != 0 {
-            let at = stops.trailing_zeros() as usize;
-            return (block[at] == b'\n').then_some(index * WIDTH + at + 1);
-        }
-    }
-    None
 }
 
 /// Returns the place of the first `end` that is not escaped, and `true` if there are escapes before it. Returns `None` for control

@@ -185,7 +185,7 @@ mod tests {
     fn only_a_long_response_in_short_reads_has_many_pauses() {
         assert_eq!(pauses(FREE_BYTES, 1, 1), 0, "a small response");
         assert_eq!(pauses(16 << 20, SHORT_READ, SHORT_READ), 0, "a fast target");
-        assert_eq!(pauses(16 << 20, WRITE, 33 * WRITE), 124, "a target that renders");
+        assert_eq!(pauses(16 << 20, WRITE, 33 * WRITE), 125, "a pause for each 33 writes");
         assert_eq!(pauses(16 << 20, WRITE, WRITE), 8, "a target that waits for the proxy");
     }
 

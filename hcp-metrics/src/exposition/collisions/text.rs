@@ -4,7 +4,7 @@ use fearless_simd::{Level, Simd};
 use memchr::memchr;
 
 use super::groups::Groups;
-use super::{Collisions, count_collision};
+use super::{Collisions, LabelHasher, count_collision};
 use crate::exposition::followers::{FollowerLog, Followers};
 use crate::exposition::lexer::{self, LineKind, SampleTokens};
 use crate::exposition::scan::{
@@ -20,7 +20,7 @@ pub(in crate::exposition) struct TextCollisions {
     groups: Groups,
     format: Format,
     tokens: SampleTokens,
-    level: Level,
+    pub(in crate::exposition) level: Level,
 }
 
 /// The number of labels of a series whose hashes the next series can reuse.
@@ -59,6 +59,10 @@ impl TextCollisions {
         })
     }
 
+    pub(in crate::exposition) fn hasher(&self) -> LabelHasher {
+        self.collisions.hasher.clone()
+    }
+
     /// Checks the output from `start` on.
     pub(in crate::exposition) fn check(
         &mut self,
@@ -82,8 +86,18 @@ impl TextCollisions {
         let mut text = &whole[start..];
         let mut known = [KnownLabel::default(); KNOWN_LABELS];
         let mut runs = log.runs.iter().peekable();
+        let mut siblings = log.siblings.iter().peekable();
         while !text.is_empty() {
-            let Some(series) = self.plain(simd, whole, whole.len() - text.len(), &mut known) else {
+            let start = whole.len() - text.len();
+            while siblings.next_if(|run| run.lines.start < start).is_some() {}
+            if let Some(run) = siblings.next_if(|run| run.lines.start == start) {
+                for hash in &log.hashes[run.hashes.clone()] {
+                    self.add(&text[..run.name], *hash, b"", counts);
+                }
+                text = &whole[run.lines.end..];
+                continue;
+            }
+            let Some(series) = self.plain(simd, whole, start, &mut known) else {
                 text = self.check_any_line(text, counts);
                 continue;
             };
@@ -132,13 +146,14 @@ impl TextCollisions {
             }
             return;
         }
-        let hash = self.with_name(labels, name).wrapping_add(self.collisions.hash_label(b"le", le));
+        let hash =
+            self.with_name(labels, name).wrapping_add(self.collisions.hasher.label(b"le", le));
         self.collisions.add(hash, name, 1, counts);
     }
 
     #[inline(always)]
     fn with_name(&self, labels: u64, name: &[u8]) -> u64 {
-        labels.wrapping_add(self.collisions.hash_label(METRIC_NAME.as_bytes(), name))
+        labels.wrapping_add(self.collisions.hasher.label(METRIC_NAME.as_bytes(), name))
     }
 
     /// Reads the series at `start`, unless it has blanks, escapes or quoted names.
@@ -170,7 +185,8 @@ impl TextCollisions {
                 } else if text[at..equals] == *b"le" {
                     le = Some(equals + 2..end);
                 } else {
-                    let own = self.collisions.hash_label(&text[at..equals], &text[equals + 2..end]);
+                    let own =
+                        self.collisions.hasher.label(&text[at..equals], &text[equals + 2..end]);
                     *label = KnownLabel { start: at, length: end + 1 - at, hash: own };
                     (hash, index) = (hash.wrapping_add(own), index + 1);
                 }
@@ -207,7 +223,7 @@ impl TextCollisions {
                         "le" => le = Some(value),
                         _ => {
                             hash = hash.wrapping_add(
-                                self.collisions.hash_label(label.as_bytes(), value.as_bytes()),
+                                self.collisions.hasher.label(label.as_bytes(), value.as_bytes()),
                             );
                         }
                     }

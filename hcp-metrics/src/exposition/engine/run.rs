@@ -8,7 +8,7 @@ use fearless_simd::Simd;
 use super::{Engine, as_u64};
 use crate::exposition::change::Effect;
 use crate::exposition::decide::{Decider, Decision};
-use crate::exposition::quick;
+use crate::exposition::quick::{self, QuickLine};
 use crate::exposition::rewrite::insertion;
 use crate::exposition::scan::{self, copy, vectorized};
 use crate::relabel::Part;
@@ -92,6 +92,23 @@ impl Engine {
             return None;
         }
         let decision = self.decider.decide_quick(text, &line, &self.quick, self.last_kind);
+        self.filter_sample(text, &line, decision, run, out)?;
+        self.quick_followers(simd, text, (decision, line.same_name), run, out);
+        Some(())
+    }
+
+    /// Carries out the quick decision about the sample at the end of the run. Returns `None` if the
+    /// sample needs a full decision.
+    #[inline(always)]
+    pub(super) fn filter_sample(
+        &mut self,
+        text: &[u8],
+        line: &QuickLine,
+        decision: Decision,
+        run: &mut Run,
+        out: &mut Vec<u8>,
+    ) -> Option<()> {
+        let start = run.end;
         let effect = match decision {
             Decision::Keep => Effect::Unchanged,
             Decision::Drop(rule) => {
@@ -132,7 +149,6 @@ impl Engine {
             }
         }
         run.end = line.end;
-        self.quick_followers(simd, text, (decision, line.same_name), run, out);
         Some(())
     }
 
@@ -152,28 +168,26 @@ impl Engine {
             text[start..].get(..head.len()).is_some_and(|next| scan::is_same(simd, head, next));
         let needs_no_labels = self.decider.is_settled()
             && (decision != Decision::Keep || self.decider.added().is_empty());
-        match (is_alike, needs_no_labels) {
-            (true, true) => {
+        if is_alike {
+            if needs_no_labels {
                 let skipped = vectorized!(simd, quick::skip_alike(simd, head, text, start, limit));
                 self.count_skipped(skipped, decision, run, out);
-            }
-            (true, false) => {
+            } else {
                 vectorized!(simd, self.quick_alike(simd, head, text, decision, run, out));
             }
-            (false, true) if same_name => {
-                let skipped = vectorized!(simd, self.quick.skip_siblings(simd, text, start, limit));
-                return self.count_skipped(skipped, decision, run, out);
+            if let Some(bucket) = self.bucket(head) {
+                vectorized!(simd, self.quick_totals(simd, bucket, text, run, out));
+                return;
             }
-            (false, _) => return,
         }
-        if let Some(bucket) = self.bucket(head) {
-            vectorized!(simd, self.quick_totals(simd, bucket, text, run, out));
+        if same_name && run.end == start {
+            self.quick_siblings(simd, text, needs_no_labels.then_some(decision), run, out);
         }
     }
 
     /// Counts samples that share the decision of the one before them.
     #[inline(always)]
-    fn count_skipped(
+    pub(super) fn count_skipped(
         &mut self,
         (end, count): (usize, u64),
         decision: Decision,

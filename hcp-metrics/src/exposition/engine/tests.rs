@@ -7,7 +7,7 @@ use proptest::sample::{Index, select, subsequence};
 use super::Engine;
 use crate::LabelCompat;
 use crate::exposition::{FilterOptions, OnMalformed, TargetLabels};
-use crate::relabel::{Rule, Rules};
+use crate::relabel::{Action, Rule, Rules};
 
 const RULES: &[&str] = &[
     r#"{"action": "drop", "source_labels": ["__name__"], "regex": "h_sum"}"#,
@@ -112,19 +112,24 @@ fn histogram() -> impl Strategy<Value = String> {
 
 #[test]
 fn damage_at_any_place_of_a_pair_of_siblings_is_read_as_the_exact_lexer_does() {
-    let lines: Vec<_> = (0..20).map(|n| format!("g{{a=\"{n:02}\",b=\"x\"}} 1\n")).collect();
-    let rules = Rules::compile(&[]).unwrap();
+    let lines: Vec<_> = (0..11).map(|n| format!("g{{a=\"{n:02}\",b=\"x\"}} 1\n")).collect();
     let options = FilterOptions::default().with_on_malformed(OnMalformed::Skip);
-    for place in 4 * lines[0].len()..6 * lines[0].len() {
-        for byte in *b"\n\"\\,} a1\0\xff" {
-            let mut text = lines.concat().into_bytes();
-            text[place] = byte;
-            let [quick, exact] = [Some(Level::new()), None].map(|level| {
-                let mut engine = Engine { level, ..Engine::new(rules.clone(), options.clone()) };
-                let mut out = Vec::new();
-                (engine.lines(&text, true, &mut out), out, engine.counts, engine.line)
-            });
-            assert_eq!(quick, exact, "{}", text.escape_ascii());
+    for rules in [&[][..], &[Rule::new(Action::LabelDrop).with_regex("b")]] {
+        let rules = Rules::compile(rules).unwrap();
+        for place in 4 * lines[0].len()..6 * lines[0].len() {
+            for byte in *b"\n\"\\,} a1\0\xff" {
+                let mut text = lines.concat().into_bytes();
+                text[place] = byte;
+                let filter = |level| {
+                    let mut engine =
+                        Engine { level, ..Engine::new(rules.clone(), options.clone()) };
+                    let mut out = Vec::new();
+                    (engine.lines(&text, true, &mut out), out, engine.counts, engine.line)
+                };
+                for level in [Level::baseline(), Level::new()] {
+                    assert_eq!(filter(Some(level)), filter(None), "{}", text.escape_ascii());
+                }
+            }
         }
     }
 }

@@ -59,6 +59,13 @@ pub(crate) struct Runner<'a> {
     pub(super) scratch: &'a mut Scratch,
 }
 
+impl Program {
+    /// Returns `true` if the steps do nothing but remove labels by their names.
+    pub(crate) const fn only_removes(&self) -> bool {
+        self.operations.is_empty()
+    }
+}
+
 impl Runner<'_> {
     /// Changes `values`, the places of the slots' values in `text`. New values are appended to the text. Returns the index of the step
     /// that drops the series.
