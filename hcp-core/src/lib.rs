@@ -56,6 +56,8 @@
 //! | `yaml` | yes | reading and writing YAML |
 //! | `kube` | no | access to a cluster through your `kube::Client` |
 //! | `registry` | no | access to image registries |
+//! | `reload` | no | `Reloading`: a token or a certificate that follows its files |
+//! | `tls` | no | `ServerVerifier`: trusts a self-signed server |
 //!
 //! The crate reads no clock: functions that depend on the time take a [`jiff::Timestamp`].
 
@@ -90,9 +92,14 @@ pub mod pause;
 pub mod platform;
 mod printable;
 pub mod release;
+#[cfg(feature = "reload")]
+mod reload;
 mod time;
 #[cfg(feature = "api")]
 pub mod upgrade;
+pub mod user_agent;
+#[cfg(feature = "tls")]
+mod verifier;
 pub mod version;
 #[cfg(feature = "yaml")]
 pub mod yaml;
@@ -119,12 +126,16 @@ pub use names::{
 pub use operator::{OPERATOR_NAMESPACE, Operator, OperatorError, SUPPORTED_VERSIONS};
 pub use path::{JsonPath, Step};
 pub use printable::Printable;
+#[cfg(feature = "reload")]
+pub use reload::Reloading;
 #[cfg(feature = "api")]
 pub use schemars;
 pub use semver;
 pub use serde;
 pub use serde_json;
 pub use time::{Time, TimeError};
+#[cfg(feature = "tls")]
+pub use verifier::ServerVerifier;
 
 /// Fields of an object that this crate does not model. They are kept, so that an object can be written back unchanged.
 pub type Other = std::collections::BTreeMap<String, serde_json::Value>;

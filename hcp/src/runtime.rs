@@ -105,6 +105,7 @@ pub struct Runtime {
     rolls_all_pools: bool,
     tasks: Vec<(Scope, Work)>,
     registry: Registry,
+    root_registry: Registry,
     proxy: Option<FleetProxy>,
     /// Registered by the first proxy.
     proxy_metrics: Option<ProxyMetrics>,
@@ -125,6 +126,7 @@ impl Runtime {
             rolls_all_pools: false,
             tasks: Vec::new(),
             registry: Registry::with_prefix("hcp"),
+            root_registry: Registry::default(),
             proxy: None,
             proxy_metrics: None,
         }
@@ -226,6 +228,13 @@ impl Runtime {
         &mut self.registry
     }
 
+    /// Serves the metrics of this registry too, without the prefix `hcp`. Use it for `process_*`.
+    #[must_use]
+    pub fn with_root_registry(mut self, registry: Registry) -> Self {
+        self.root_registry = registry;
+        self
+    }
+
     /// Works until `stop` is cancelled. Serves the status page and the metrics at `admin` meanwhile.
     pub fn run(self, admin: TcpListener, stop: CancellationToken) -> BoxFuture<'static, ()> {
         Box::pin(self.work(admin, stop))
@@ -239,6 +248,7 @@ impl Runtime {
             rolls_all_pools,
             tasks: mut own_tasks,
             mut registry,
+            mut root_registry,
             proxy,
             ..
         } = self;
@@ -253,6 +263,8 @@ impl Runtime {
         );
         let metrics = EtcdMetrics::register(registry.sub_registry_with_prefix("etcd"));
         registry.register_collector(Box::new(StatusMetrics(Arc::clone(&board))));
+        *root_registry.sub_registry_with_prefix("hcp") = registry;
+        let registry = root_registry;
 
         let mut tasks = JoinSet::new();
         let (recorder, writing) = Recorder::new(client.clone(), Arc::clone(&board));

@@ -23,9 +23,9 @@ const ROUNDS: &[&[&str]] = &[
     &["hcp-etcd/azure", "hcp/upgrade"],
     &["hcp-etcd/gcs", "hcp-metrics/layer", "hcp/fake"],
     &["hcp-etcd/signatures", "hcp-metrics/schemars", "hcp/alerts"],
-    &["hcp/incidents"],
+    &["hcp-core/reload", "hcp/incidents"],
     &["hcp/rustls-tls"],
-    &["hcp/check"],
+    &["hcp-core/tls", "hcp/check"],
     &["hcp/usage"],
     &["hcp-etcd/schemars", "hcp/schemars"],
 ];

@@ -109,7 +109,7 @@ pub use tasks::continuous::{Recorder, Recording};
 pub use tasks::drills::{DrillState, Drills};
 #[cfg(feature = "metrics")]
 pub use tasks::protector::{
-    Problem, ProblemReason, ProtectError, Protection, Protector, ProtectorMetrics,
+    MetricsEndpoint, Problem, ProblemReason, ProtectError, Protection, Protector, ProtectorMetrics,
 };
 pub use tasks::restore::{HostOptions, HostRestore, HostRestored, RestoreRequest};
 pub use tasks::schedule::Schedule;

@@ -14,4 +14,5 @@ pub(crate) mod restore;
 pub(super) mod schedule;
 pub(super) mod scheduler;
 pub(super) mod tail;
+mod underway;
 pub(super) mod versions;

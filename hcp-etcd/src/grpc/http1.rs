@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use http_body_util::{BodyExt, Empty, Limited};
 use hyper::body::Bytes;
-use hyper::header::HOST;
+use hyper::header::{HOST, USER_AGENT};
 use hyper::{Request, StatusCode};
 use hyper_util::rt::TokioIo;
 use rustls::ClientConfig;
@@ -64,6 +64,7 @@ pub(super) async fn get(
     let (mut sender, connection) =
         hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.ok()?;
     let request = Request::get(path).header(HOST, format!("{}:{}", url.host(), url.port()));
+    let request = request.header(USER_AGENT, hcp_core::user_agent!());
     let request = request.body(Empty::<Bytes>::new()).ok()?;
     let answer = async {
         let answer = sender.send_request(request).await.ok()?;

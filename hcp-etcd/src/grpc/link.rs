@@ -266,9 +266,8 @@ impl Session {
         let Some((name, password)) = &self.user else {
             return connect(options).await;
         };
-        let password = password.renewed();
         let login =
-            options.clone().with_user(name, password.reveal()).with_auto_token_refresh(true);
+            options.clone().with_user(name, password.current()).with_auto_token_refresh(true);
         match connect(login).await {
             // If authentication is not enabled, go on without a user, as `etcdctl` does.
             Err(etcd_client::Error::GRpcStatus(status))
@@ -308,6 +307,8 @@ fn channel(url: &EtcdUrl, connector: Connector) -> Result<etcd_client::Channel, 
     let origin = text
         .parse()
         .map_err(|error: tonic::codegen::http::uri::InvalidUri| unusable(error.to_string()))?;
+    let endpoint = endpoint.user_agent(hcp_core::user_agent!());
+    let endpoint = endpoint.map_err(|error| unusable(error.to_string()))?;
     let endpoint = endpoint.origin(origin).http2_keep_alive_interval(KEEP_ALIVE);
     let channel = endpoint.keep_alive_timeout(KEEP_ALIVE).connect_with_connector_lazy(connector);
     Ok(etcd_client::Channel::Tonic(channel))

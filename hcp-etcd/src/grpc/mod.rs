@@ -28,7 +28,6 @@ mod secret;
 mod snapshot;
 mod stall;
 mod tls;
-mod verifier;
 mod via;
 mod warnings;
 mod wire;
@@ -55,12 +54,12 @@ use origin::Origin;
 pub(crate) use connect::Renewal;
 pub use discovery_error::{DiscoveryError, FailedEndpoint};
 pub use follow::OtherCluster;
+pub use hcp_core::ServerVerifier;
 pub use health_check::HealthCheck;
 pub(crate) use route::Route;
 pub use secret::Secret;
 pub use snapshot::SavedSnapshot;
 pub use tls::{Tls, TlsError};
-pub use verifier::ServerVerifier;
 pub use writes::Write;
 #[cfg(feature = "kube")]
 pub(crate) use {
@@ -412,24 +411,20 @@ impl Inner {
             Some(renewal) => timeout(self.options.timeout, (renewal.0)()).await.ok().flatten(),
             None => None,
         };
-        let renewed = {
+        if let Some((_, password)) = &self.options.user {
+            // An invalid file gets its warning now, and not at a login in some months.
+            drop(password.current());
+        }
+        let is_renewed = {
             let mut tls = self.tls.lock().unwrap_or_else(PoisonError::into_inner);
-            match told.map(Ok).or_else(|| tls.as_ref()?.renewed()) {
-                None => false,
-                Some(Ok(renewed)) => {
-                    *tls = Some(renewed);
-                    true
-                }
-                Some(Err(error)) => {
-                    tracing::warn!(
-                        error = &error as &dyn std::error::Error,
-                        "changed TLS files cannot be used yet; the ones read before stay in use"
-                    );
-                    false
-                }
+            let renewed = told.or_else(|| tls.as_ref()?.renewed());
+            let is_renewed = renewed.is_some();
+            if is_renewed {
+                *tls = renewed;
             }
+            is_renewed
         };
-        if renewed {
+        if is_renewed {
             tracing::info!("certificates changed; reconnecting to the members");
             self.disconnect().await;
         }

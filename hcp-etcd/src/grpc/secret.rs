@@ -3,20 +3,21 @@
 use std::fmt;
 use std::fs::File;
 use std::io::{self, Read as _};
-use std::path::{Path, PathBuf};
+use std::path::Path;
+
+use hcp_core::Reloading;
 
 /// The greatest length of a file with a secret, in bytes.
 const FILE_LIMIT: usize = 4096;
 
 /// A password or another secret text. `Debug` does not show it.
-#[derive(Clone, Eq)]
+#[derive(Clone)]
 pub struct Secret(Content);
 
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone)]
 struct Content {
     text: String,
-    /// The regular file from which the text was read.
-    file: Option<PathBuf>,
+    file: Option<Reloading<String, io::Error>>,
 }
 
 impl Secret {
@@ -33,16 +34,9 @@ impl Secret {
     /// If the file cannot be read, or is not one line of UTF-8. No error repeats the content, or
     /// the path, which may be the secret by mistake.
     pub fn from_file(path: impl AsRef<Path>) -> io::Result<Self> {
-        let mut bytes = Vec::new();
-        File::open(&path)?.take(FILE_LIMIT as u64 + 1).read_to_end(&mut bytes)?;
-        // A pipe can be read only once.
-        let file = Some(path.as_ref()).filter(|path| path.is_file()).map(Path::to_owned);
-        only_line(&bytes).map(|text| Self(Content { text: text.to_owned(), file })).map_err(
-            |problem| {
-                let message = format!("the file {problem}; write the secret as one line of UTF-8");
-                io::Error::new(io::ErrorKind::InvalidData, message)
-            },
-        )
+        let source = path.as_ref().to_owned();
+        let file = Reloading::load("the password for etcd", [path], move || read_line(&source))?;
+        Ok(Self(Content { text: file.current(), file: Some(file) }))
     }
 
     /// Returns the text. Keep it out of logs, errors and command lines.
@@ -51,11 +45,19 @@ impl Secret {
         &self.0.text
     }
 
-    /// Returns the present content of the secret's file. Returns the old text during a rotation, and without a file.
-    pub(super) fn renewed(&self) -> Self {
-        let read = self.0.file.as_ref().and_then(|file| Self::from_file(file).ok());
-        read.unwrap_or_else(|| self.clone())
+    /// Returns the last good content of the secret's file, or else the text.
+    pub(super) fn current(&self) -> String {
+        self.0.file.as_ref().map_or_else(|| self.0.text.clone(), Reloading::current)
     }
+}
+
+fn read_line(path: &Path) -> io::Result<String> {
+    let mut bytes = Vec::new();
+    File::open(path)?.take(FILE_LIMIT as u64 + 1).read_to_end(&mut bytes)?;
+    only_line(&bytes).map(str::to_owned).map_err(|problem| {
+        let message = format!("the file {problem}; write the secret as one line of UTF-8");
+        io::Error::new(io::ErrorKind::InvalidData, message)
+    })
 }
 
 fn only_line(bytes: &[u8]) -> Result<&str, &'static str> {
@@ -76,6 +78,8 @@ impl PartialEq for Secret {
         self.0.text == other.0.text
     }
 }
+
+impl Eq for Secret {}
 
 impl fmt::Debug for Secret {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

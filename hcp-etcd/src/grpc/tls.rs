@@ -6,8 +6,8 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::SystemTime;
 
+use hcp_core::Reloading;
 use jiff::Timestamp;
 use rustls::ClientConfig;
 use rustls::client::Resumption;
@@ -34,15 +34,12 @@ pub struct Tls {
 /// The begin and the end of a certificate.
 pub(super) type Life = (Timestamp, Timestamp);
 
-/// The files of a [`Tls`], and their state when they were read.
+/// The files of a [`Tls`], and their last good content.
 struct Files {
     ca: PathBuf,
     identity: Option<(PathBuf, PathBuf)>,
-    stamp: Stamp,
+    latest: Reloading<Tls, TlsError>,
 }
-
-/// The modification time and length of each file.
-type Stamp = Vec<Option<(SystemTime, u64)>>;
 
 /// An error in TLS material. Each message names the place, and ends with the remedy. No message contains key material.
 #[non_exhaustive]
@@ -206,25 +203,33 @@ impl Tls {
     }
 
     fn read(ca: PathBuf, identity: Option<(PathBuf, PathBuf)>) -> Result<Self, TlsError> {
-        // Take the stamp first. A change while the files are read then counts as a later change.
-        let stamp = stamp(&ca, identity.as_ref());
-        let ca_pem = Pem::file(CA, &ca)?;
-        let pems = match &identity {
+        let mut paths = vec![ca.clone()];
+        paths.extend(identity.iter().flat_map(|(chain, key)| [chain.clone(), key.clone()]));
+        let sources = (ca.clone(), identity.clone());
+        let load = move || Self::of_paths(&sources.0, sources.1.as_ref());
+        let latest = Reloading::load("the certificates for etcd", paths, load)?;
+        let tls = latest.current();
+        Ok(Self { files: Some(Arc::new(Files { ca, identity, latest })), ..tls })
+    }
+
+    fn of_paths(ca: &Path, identity: Option<&(PathBuf, PathBuf)>) -> Result<Self, TlsError> {
+        let ca = Pem::file(CA, ca)?;
+        let identity = match identity {
             Some((certificate, key)) => {
                 Some((Pem::file(CERTIFICATE, certificate)?, Pem::file(KEY, key)?))
             }
             None => None,
         };
-        let mut tls = Self::of(&ca_pem, pems.as_ref())?;
-        tls.files = Some(Arc::new(Files { ca, identity, stamp }));
-        Ok(tls)
+        Self::of(&ca, identity.as_ref())
     }
 
-    /// Reads the files again if they have changed since they were read.
-    pub(super) fn renewed(&self) -> Option<Result<Self, TlsError>> {
-        let files = self.files.as_ref()?;
-        (stamp(&files.ca, files.identity.as_ref()) != files.stamp)
-            .then(|| Self::read(files.ca.clone(), files.identity.clone()))
+    /// Returns the successor of this value, if the files have another valid content.
+    pub(super) fn renewed(&self) -> Option<Self> {
+        let latest = self.files.as_ref()?.latest.current();
+        if Arc::ptr_eq(&latest.config, &self.config) {
+            return None;
+        }
+        Some(Self { files: self.files.clone(), ..latest })
     }
 
     pub(super) fn config(&self) -> Arc<ClientConfig> {
@@ -336,13 +341,4 @@ pub(super) fn life_of(der: &[u8]) -> Option<Life> {
     let begins = Timestamp::from_second(validity.not_before.timestamp()).ok()?;
     // The last day of the year 9999 means "no end", and is out of range.
     Some((begins, Timestamp::from_second(validity.not_after.timestamp()).unwrap_or(Timestamp::MAX)))
-}
-
-fn stamp(ca: &Path, identity: Option<&(PathBuf, PathBuf)>) -> Stamp {
-    let stamp = |path: &Path| {
-        let metadata = fs::metadata(path).ok()?;
-        Some((metadata.modified().ok()?, metadata.len()))
-    };
-    let identity = identity.map(|(certificate, key)| [stamp(certificate), stamp(key)]);
-    std::iter::once(stamp(ca)).chain(identity.into_iter().flatten()).collect()
 }

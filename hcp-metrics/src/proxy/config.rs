@@ -1,9 +1,12 @@
 //! The configuration of the proxy.
 
 use std::collections::BTreeMap;
+use std::fs;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hcp_core::Reloading;
 use http::{HeaderValue, Uri};
 use rustls::pki_types::ServerName;
 
@@ -14,6 +17,7 @@ use crate::{LabelCompat, NameScheme};
 use super::dial::Dialer;
 use super::limits::Limits;
 use super::link::IdleLink;
+use super::routes::OwnRoute;
 use super::tls::TargetTls;
 
 /// The configuration of the proxy, with one [`Endpoint`] for each component.
@@ -25,6 +29,7 @@ pub struct ProxyConfig {
     pub(super) failure_series: FailureSeries,
     pub(super) dialer: Dialer,
     pub(super) default_component: Option<String>,
+    pub(super) routes: Vec<OwnRoute>,
 }
 
 /// The targets of one component, and the rules for their samples.
@@ -51,7 +56,7 @@ pub struct Target {
     pub(super) tls: Option<TargetTls>,
     pub(super) server_name: Option<ServerName<'static>>,
     pub(super) timeout: Option<Duration>,
-    pub(super) authorization: Option<HeaderValue>,
+    pub(super) authorization: Option<Reloading<HeaderValue, ConfigError>>,
     pub(super) idle: IdleLink,
 }
 
@@ -143,6 +148,10 @@ pub enum ConfigError {
     /// The token for a target cannot be used, for this reason.
     #[error("the token for the target {0}")]
     Token(&'static str),
+    /// The file with the token or the password for a target cannot be read, for this reason. The
+    /// message does not name the path, which may be the secret by mistake.
+    #[error("cannot read the file with the credentials for the target: {0}")]
+    CredentialsFile(String),
 }
 
 impl ProxyConfig {
@@ -422,14 +431,28 @@ impl Target {
     /// # Errors
     ///
     /// Returns an error if the token is not one line, or would leave this machine without TLS.
-    pub fn with_token(mut self, token: &str) -> Result<Self, ConfigError> {
+    pub fn with_token(self, token: &str) -> Result<Self, ConfigError> {
+        self.with_authorization(Reloading::fixed(bearer(token)?))
+    }
+
+    /// Sends the bearer token in this file, and follows its changes.
+    ///
+    /// # Errors
+    ///
+    /// As for [`with_token`](Self::with_token), and if the file cannot be read.
+    pub fn with_token_file(self, file: impl AsRef<Path>) -> Result<Self, ConfigError> {
+        let source = file.as_ref().to_owned();
+        let load = move || bearer(&read_credentials(&source)?);
+        self.with_authorization(Reloading::load("the token for the target", [file], load)?)
+    }
+
+    fn with_authorization(
+        mut self,
+        value: Reloading<HeaderValue, ConfigError>,
+    ) -> Result<Self, ConfigError> {
         if !self.is_https() && !Dialer::default().is_local(self.host()) {
             return Err(ConfigError::Token("would travel as clear text; use a URL with https"));
         }
-        let token = Some(token.trim()).filter(|token| !token.is_empty());
-        let value = token.and_then(|token| HeaderValue::try_from(format!("Bearer {token}")).ok());
-        let mut value = value.ok_or(ConfigError::Token("must be one line of text"))?;
-        value.set_sensitive(true);
         self.authorization = Some(value);
         Ok(self)
     }
@@ -481,6 +504,18 @@ impl Target {
             Err(ConfigError::Label { component, target, label: label.clone(), remedy })
         })
     }
+}
+
+fn bearer(token: &str) -> Result<HeaderValue, ConfigError> {
+    let token = Some(token.trim()).filter(|token| !token.is_empty());
+    let value = token.and_then(|token| HeaderValue::try_from(format!("Bearer {token}")).ok());
+    let mut value = value.ok_or(ConfigError::Token("must be one line of text"))?;
+    value.set_sensitive(true);
+    Ok(value)
+}
+
+fn read_credentials(file: &Path) -> Result<String, ConfigError> {
+    fs::read_to_string(file).map_err(|error| ConfigError::CredentialsFile(error.to_string()))
 }
 
 /// Returns `true` if the text has a user before the host, even if it is not a valid URL.

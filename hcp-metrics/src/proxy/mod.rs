@@ -65,6 +65,7 @@ mod patient;
 mod pause;
 mod pem;
 mod pump;
+mod routes;
 mod serve;
 mod service;
 mod tenants;

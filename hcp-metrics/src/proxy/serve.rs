@@ -164,7 +164,7 @@ async fn requests(
 }
 
 impl ProxyService {
-    /// Reads all certificates of targets, and those of the server, again.
+    /// Checks all certificates of targets, and those of the server, without waiting for their next use.
     ///
     /// If a certificate is invalid, the previous one stays in use. The errors are logged, counted and returned.
     pub fn reload_certificates(&self, server: Option<&ServerTls>) -> Vec<TlsError> {
@@ -174,10 +174,7 @@ impl ProxyService {
         for result in results.chain(server.map(ServerTls::reload)) {
             match result {
                 Ok(false) => {}
-                Ok(true) => {
-                    self.metrics().reloaded("changed");
-                    tracing::info!("reloaded changed certificates");
-                }
+                Ok(true) => self.metrics().reloaded("changed"),
                 Err(error) => {
                     self.metrics().reloaded("failed");
                     tracing::warn!(%error, "cannot reload certificates; the previous ones stay in use");

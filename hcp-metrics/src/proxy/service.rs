@@ -30,6 +30,7 @@ use super::many::Round;
 use super::metrics::ProxyMetrics;
 use super::parameters;
 use super::pump::{Ask, Pump};
+use super::routes;
 
 /// The proxy as a [`Service`] for your own server. All clones share the configuration and the metrics.
 ///
@@ -37,6 +38,7 @@ use super::pump::{Ask, Pump};
 /// | --- | --- |
 /// | `GET /healthz` | 200 |
 /// | `GET /metrics/<component>` | 200 and the samples |
+/// | a path of [`ProxyConfig::with_route`] | the response of your function |
 /// | other paths, a refused query parameter, or an invalid timeout header | 400 |
 /// | no client certificate, although one is required | 401 |
 /// | unknown component | 404 |
@@ -167,6 +169,9 @@ impl ProxyService {
         let config = self.config();
         if head.uri.path() == "/healthz" {
             return self.healthz(&head.method);
+        }
+        if let Some(answer) = routes::answer(&self, &config, &head) {
+            return answer;
         }
         let (metrics, allowed) = (&self.shared.metrics, config.limits.concurrent_scrapes);
         let warning = &self.shared.parameter_warning;

@@ -1,11 +1,10 @@
 //! The TLS settings for targets and scrapers.
 
-use std::collections::hash_map::RandomState;
 use std::fmt;
-use std::hash::BuildHasher;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
+use hcp_core::Reloading;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::PrivateKeyDer;
 use rustls::server::WebPkiClientVerifier;
@@ -15,14 +14,14 @@ use super::pem::{CA, CERTIFICATE, KEY, Pem, TlsError};
 
 /// The TLS settings for connections to targets: the CA of the targets and, if they need one, a client certificate.
 ///
-/// [`Self::reload`] also affects all clones. Your program must install a crypto provider (`rustls::crypto::CryptoProvider::install_default`), unless you
+/// Each new connection uses the present files, or else the last good ones. Your program must install a crypto provider (`rustls::crypto::CryptoProvider::install_default`), unless you
 /// use [`Self::from_config`].
 #[derive(Clone)]
 pub struct TargetTls(Arc<Shared<ClientConfig>>);
 
 /// The TLS settings for connections from scrapers: the certificate of the proxy and, for mutual TLS, the CA of the scrapers.
 ///
-/// [`Self::reload`] also affects all clones, but not open connections. Your program must install a crypto provider, as for [`TargetTls`].
+/// Each new connection uses the present files, or else the last good ones. Your program must install a crypto provider, as for [`TargetTls`].
 #[derive(Clone)]
 pub struct ServerTls(Arc<Shared<ServerConfig>>);
 
@@ -40,17 +39,10 @@ pub enum ClientAuth {
 /// The state that all clones share.
 struct Shared<C> {
     files: Option<Files>,
-    hasher: RandomState,
-    current: Mutex<Loaded<C>>,
+    config: Reloading<Arc<C>, TlsError>,
 }
 
-struct Loaded<C> {
-    config: Arc<C>,
-    /// A keyed hash of the contents of all files, or 0 without files.
-    fingerprint: u64,
-}
-
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Files {
     ca: Option<PathBuf>,
     identity: Option<(PathBuf, PathBuf)>,
@@ -63,7 +55,10 @@ struct Pems {
 }
 
 /// The configuration of one side of a connection.
-trait Side: Sized {
+trait Side: Sized + 'static {
+    /// The name of the files in the log.
+    const SUBJECT: &'static str;
+
     fn build(pems: &Pems, auth: Option<ClientAuth>) -> Result<Self, TlsError>;
 }
 
@@ -115,17 +110,17 @@ impl TargetTls {
         Self(Shared::fixed(config.into()))
     }
 
-    /// Reads the files again. Returns `true` if they have changed. If they are invalid, the previous contents stay in use.
+    /// Checks the files now. Returns `true` if they have changed since the last call.
     ///
     /// # Errors
     ///
     /// Returns an error if a file cannot be read or used.
     pub fn reload(&self) -> Result<bool, TlsError> {
-        self.0.reload()
+        self.0.config.reload()
     }
 
     pub(super) fn config(&self) -> Arc<ClientConfig> {
-        self.0.config()
+        self.0.config.current()
     }
 
     pub(super) fn is_same_as(&self, other: &Self) -> bool {
@@ -169,53 +164,31 @@ impl ServerTls {
         Self(Shared::fixed(config.into()))
     }
 
-    /// Reads the files again. Returns `true` if they have changed. If they are invalid, the previous contents stay in use.
+    /// Checks the files now. Returns `true` if they have changed since the last call.
     ///
     /// # Errors
     ///
     /// Returns an error if a file cannot be read or used.
     pub fn reload(&self) -> Result<bool, TlsError> {
-        self.0.reload()
+        self.0.config.reload()
     }
 
     pub(super) fn config(&self) -> Arc<ServerConfig> {
-        self.0.config()
-    }
-}
-
-impl<C> Shared<C> {
-    fn fixed(config: Arc<C>) -> Arc<Self> {
-        let current = Mutex::new(Loaded { config, fingerprint: 0 });
-        Arc::new(Self { files: None, hasher: RandomState::new(), current })
-    }
-
-    fn config(&self) -> Arc<C> {
-        Arc::clone(&self.current.lock().unwrap_or_else(PoisonError::into_inner).config)
+        self.0.config.current()
     }
 }
 
 impl<C: Side> Shared<C> {
-    fn read(files: Files) -> Result<Arc<Self>, TlsError> {
-        let hasher = RandomState::new();
-        let pems = Pems::read(&files)?;
-        let fingerprint = pems.fingerprint(&hasher);
-        let config = Arc::new(C::build(&pems, files.auth)?);
-        let current = Mutex::new(Loaded { config, fingerprint });
-        Ok(Arc::new(Self { files: Some(files), hasher, current }))
+    fn fixed(config: Arc<C>) -> Arc<Self> {
+        Arc::new(Self { files: None, config: Reloading::fixed(config) })
     }
 
-    fn reload(&self) -> Result<bool, TlsError> {
-        let Some(files) = &self.files else {
-            return Ok(false);
-        };
-        let pems = Pems::read(files)?;
-        let fingerprint = pems.fingerprint(&self.hasher);
-        let mut current = self.current.lock().unwrap_or_else(PoisonError::into_inner);
-        if current.fingerprint == fingerprint {
-            return Ok(false);
-        }
-        *current = Loaded { config: Arc::new(C::build(&pems, files.auth)?), fingerprint };
-        Ok(true)
+    fn read(files: Files) -> Result<Arc<Self>, TlsError> {
+        let identity = files.identity.iter().flat_map(|(certificate, key)| [certificate, key]);
+        let source = files.clone();
+        let load = move || C::build(&Pems::read(&source)?, source.auth).map(Arc::new);
+        let config = Reloading::load(C::SUBJECT, files.ca.iter().chain(identity), load)?;
+        Ok(Arc::new(Self { files: Some(files), config }))
     }
 }
 
@@ -230,15 +203,11 @@ impl Pems {
         };
         Ok(Self { ca, identity })
     }
-
-    fn fingerprint(&self, hasher: &RandomState) -> u64 {
-        let identity = self.identity.as_ref().map(|(certificate, key)| [certificate, key]);
-        let all = self.ca.iter().chain(identity.into_iter().flatten());
-        hasher.hash_one(all.map(|pem| &pem.text).collect::<Vec<_>>())
-    }
 }
 
 impl Side for ClientConfig {
+    const SUBJECT: &'static str = "the certificates for the target";
+
     fn build(pems: &Pems, _: Option<ClientAuth>) -> Result<Self, TlsError> {
         let roots =
             pems.ca.as_ref().map(Pem::roots).transpose()?.unwrap_or_else(RootCertStore::empty);
@@ -259,6 +228,8 @@ impl Side for ClientConfig {
 }
 
 impl Side for ServerConfig {
+    const SUBJECT: &'static str = "the certificate of the metrics proxy";
+
     fn build(pems: &Pems, auth: Option<ClientAuth>) -> Result<Self, TlsError> {
         let builder = Self::builder_with_provider(provider()?)
             .with_safe_default_protocol_versions()

@@ -1,7 +1,10 @@
 //! The secret with which scrapers authenticate.
 
-use std::fmt;
+use std::path::Path;
+use std::sync::Arc;
+use std::{fmt, fs, io};
 
+use hcp_core::Reloading;
 use http::HeaderMap;
 use http::header::AUTHORIZATION;
 use subtle::ConstantTimeEq as _;
@@ -10,7 +13,7 @@ const MIN_LENGTH: usize = 16;
 
 /// The secret that scrapers send as `Authorization: Bearer …`. `Debug` does not show it.
 #[derive(Clone)]
-pub struct BearerToken(Vec<String>);
+pub struct BearerToken(Reloading<Arc<[String]>, io::Error>);
 
 /// A text that cannot be a [`BearerToken`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -29,6 +32,21 @@ impl BearerToken {
     ///
     /// Returns an error if the token is short, or cannot stand in a header.
     pub fn new(text: &str) -> Result<Self, WeakToken> {
+        Self::parse(text).map(|tokens| Self(Reloading::fixed(tokens)))
+    }
+
+    /// Reads a file as [`new`](Self::new) does, and follows its changes.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the file cannot be read, or has a [`WeakToken`].
+    pub fn from_file(file: impl AsRef<Path>) -> io::Result<Self> {
+        let source = file.as_ref().to_owned();
+        let load = move || Self::parse(&fs::read_to_string(&source)?).map_err(io::Error::other);
+        Reloading::load("the token of the metrics proxy", [file], load).map(Self)
+    }
+
+    fn parse(text: &str) -> Result<Arc<[String]>, WeakToken> {
         let tokens: Vec<_> = text
             .lines()
             .map(str::trim)
@@ -41,14 +59,18 @@ impl BearerToken {
         if tokens.is_empty() || !tokens.iter().all(is_strong) {
             return Err(WeakToken);
         }
-        Ok(Self(tokens))
+        Ok(tokens.into())
     }
 
     pub(super) fn is_in(&self, headers: &HeaderMap) -> bool {
         let value = headers.get(AUTHORIZATION).and_then(|value| value.to_str().ok());
         value.and_then(|value| value.split_once(' ')).is_some_and(|(scheme, token)| {
             scheme.eq_ignore_ascii_case("bearer")
-                && self.0.iter().any(|valid| token.as_bytes().ct_eq(valid.as_bytes()).into())
+                && self
+                    .0
+                    .current()
+                    .iter()
+                    .any(|valid| token.as_bytes().ct_eq(valid.as_bytes()).into())
         })
     }
 }

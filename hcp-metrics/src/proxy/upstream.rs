@@ -161,12 +161,9 @@ pub(super) fn request(
     target
         .authorization
         .iter()
-        .fold(request, |request, value| request.header(AUTHORIZATION, value))
+        .fold(request, |request, value| request.header(AUTHORIZATION, value.current()))
         .header(HOST, host)
-        .header(
-            USER_AGENT,
-            HeaderValue::from_static(concat!("hcp-metrics/", env!("CARGO_PKG_VERSION"))),
-        )
+        .header(USER_AGENT, HeaderValue::from_static(hcp_core::user_agent!()))
         .header(ACCEPT, accept.to_string())
         .header(ACCEPT_ENCODING, HeaderValue::from_static(if gzip { "gzip" } else { "identity" }))
         .header(super::TIMEOUT_HEADER, format!("{:.3}", timeout.as_secs_f64()))

@@ -1,6 +1,7 @@
 //! Reads the kubeconfigs that HyperShift writes for a hosted cluster.
 
 use http::Uri;
+use http::header::{HeaderValue, USER_AGENT};
 use k8s_openapi::api::core::v1::Secret;
 use kube::Client;
 use kube::config::{Config, Kubeconfig};
@@ -27,7 +28,8 @@ pub(crate) async fn config_of(
 }
 
 /// Creates the client for any kubeconfig.
-pub(crate) fn client_of(config: Config) -> kube::Result<Client> {
+pub(crate) fn client_of(mut config: Config) -> kube::Result<Client> {
+    config.headers.push((USER_AGENT, HeaderValue::from_static(hcp_core::user_agent!())));
     #[cfg(feature = "rustls-tls")]
     if let Some(client) = crate::self_signed::client(&config) {
         return client;

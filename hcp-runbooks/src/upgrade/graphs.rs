@@ -187,7 +187,8 @@ async fn download(url: Url) -> Result<Vec<u8>, BoxError> {
     if rustls::crypto::CryptoProvider::get_default().is_none() {
         return Err("this program has not called CryptoProvider::install_default".into());
     }
-    let client = reqwest::Client::builder().timeout(TIME_LIMIT).build()?;
+    let client = reqwest::Client::builder().user_agent(hcp_core::user_agent!());
+    let client = client.timeout(TIME_LIMIT).build()?;
     let answer = client.get(url).header(ACCEPT, "application/json").send().await;
     let answer = answer.and_then(reqwest::Response::error_for_status);
     let mut answer = answer.map_err(reqwest::Error::without_url)?;

@@ -1,15 +1,16 @@
 //! Reads the rules of a running Prometheus, or of a Thanos Querier.
 
 use std::error::Error;
-use std::fmt;
 use std::iter::successors;
 use std::net::IpAddr;
+use std::path::Path;
 use std::time::Duration;
+use std::{fmt, fs, io};
 
-use hcp_core::Printable;
 #[cfg(feature = "usage")]
 use hcp_core::input::Input;
 use hcp_core::input::InputError;
+use hcp_core::{Printable, Reloading};
 use hcp_etcd::ServerVerifier;
 #[cfg(feature = "usage")]
 use hcp_metrics::usage::Usage;
@@ -27,8 +28,8 @@ const MAX_ANSWER_BYTES: usize = 64 << 20;
 pub struct PrometheusApi {
     /// The URL of the rules. It has no credentials.
     url: Url,
-    authorization: Option<HeaderValue>,
-    authorities: Option<Vec<CertificateDer<'static>>>,
+    authorization: Option<Reloading<HeaderValue, PrometheusError>>,
+    authorities: Option<Reloading<Vec<CertificateDer<'static>>, PrometheusError>>,
 }
 
 /// The rules of Prometheus are not known. No message has the token.
@@ -49,6 +50,14 @@ pub enum PrometheusError {
     /// The answer has no rules, or cannot be read.
     #[error(transparent)]
     Answer(#[from] InputError),
+    /// The file of the token or the CA cannot be read.
+    #[error("cannot read {file}: {cause}")]
+    File {
+        /// The path of the CA. The path of the token is not named, because it may be the token.
+        file: String,
+        /// The error of the operating system.
+        cause: io::Error,
+    },
 }
 
 impl PrometheusApi {
@@ -75,19 +84,33 @@ impl PrometheusApi {
     ///
     /// # Errors
     /// [`PrometheusError::Setting`] if it is no token, or would leave this machine without TLS.
-    pub fn with_token(mut self, token: &str) -> Result<Self, PrometheusError> {
+    pub fn with_token(self, token: &str) -> Result<Self, PrometheusError> {
+        self.with_authorization(Reloading::fixed(authorization(token)?))
+    }
+
+    /// Sends the bearer token in this file, and follows its changes.
+    ///
+    /// # Errors
+    /// As for [`with_token`](Self::with_token), and [`PrometheusError::File`].
+    pub fn with_token_file(self, file: impl AsRef<Path>) -> Result<Self, PrometheusError> {
+        let source = file.as_ref().to_owned();
+        let load = move || match fs::read_to_string(&source) {
+            Ok(token) => authorization(&token),
+            Err(cause) => Err(PrometheusError::File { file: "the token's file".to_owned(), cause }),
+        };
+        self.with_authorization(Reloading::load("the token for Prometheus", [file], load)?)
+    }
+
+    fn with_authorization(
+        mut self,
+        authorization: Reloading<HeaderValue, PrometheusError>,
+    ) -> Result<Self, PrometheusError> {
         if self.url.scheme() == "http" && !self.is_on_loopback() {
             return Err(PrometheusError::Setting(
                 "the token for Prometheus would travel as clear text; use a URL with https",
             ));
         }
-        let token = token.trim();
-        let value = HeaderValue::try_from(format!("Bearer {token}")).ok();
-        let mut value = value.filter(|_| !token.is_empty()).ok_or(PrometheusError::Setting(
-            "the token for Prometheus must be one line; `oc whoami -t` prints yours",
-        ))?;
-        value.set_sensitive(true);
-        self.authorization = Some(value);
+        self.authorization = Some(authorization);
         Ok(self)
     }
 
@@ -96,11 +119,21 @@ impl PrometheusApi {
     /// # Errors
     /// [`PrometheusError::Setting`] if it has no certificate.
     pub fn with_ca(mut self, pem: &[u8]) -> Result<Self, PrometheusError> {
-        let all = CertificateDer::pem_slice_iter(pem).collect::<Result<Vec<_>, _>>();
-        let all = all.ok().filter(|all| !all.is_empty());
-        self.authorities = Some(all.ok_or(PrometheusError::Setting(
-            "the CA of Prometheus has no certificate; give PEM with BEGIN CERTIFICATE lines",
-        ))?);
+        self.authorities = Some(Reloading::fixed(authorities(pem)?));
+        Ok(self)
+    }
+
+    /// Trusts only the authorities in this PEM file, and follows its changes.
+    ///
+    /// # Errors
+    /// As for [`with_ca`](Self::with_ca), and [`PrometheusError::File`].
+    pub fn with_ca_file(mut self, file: impl AsRef<Path>) -> Result<Self, PrometheusError> {
+        let source = file.as_ref().to_owned();
+        let load = move || match fs::read(&source) {
+            Ok(pem) => authorities(&pem),
+            Err(cause) => Err(PrometheusError::File { file: source.display().to_string(), cause }),
+        };
+        self.authorities = Some(Reloading::load("the CA of Prometheus", [file], load)?);
         Ok(self)
     }
 
@@ -152,10 +185,12 @@ impl PrometheusApi {
         let Some(provider) = rustls::crypto::CryptoProvider::get_default() else {
             return Err("this program has not called CryptoProvider::install_default".to_owned());
         };
-        let mut client =
-            reqwest::Client::builder().timeout(REQUEST_TIMEOUT).redirect(Policy::none());
+        let mut client = reqwest::Client::builder()
+            .user_agent(hcp_core::user_agent!())
+            .timeout(REQUEST_TIMEOUT)
+            .redirect(Policy::none());
         if let Some(authorities) = &self.authorities {
-            let tls = ServerVerifier::new(authorities.clone(), provider.clone())
+            let tls = ServerVerifier::new(authorities.current(), provider.clone())
                 .and_then(ServerVerifier::into_builder)
                 .map_err(|error| format!("{error}; check the CA"))?;
             client = client.tls_backend_preconfigured(tls.with_no_client_auth());
@@ -165,7 +200,7 @@ impl PrometheusApi {
         }
         let mut request = client.build().map_err(explain)?.get(url);
         if let Some(authorization) = &self.authorization {
-            request = request.header(AUTHORIZATION, authorization.clone());
+            request = request.header(AUTHORIZATION, authorization.current());
         }
         let mut answer =
             request.send().await.map_err(|error| explain(error) + "; check the URL and the CA")?;
@@ -191,6 +226,23 @@ impl PrometheusApi {
         let host = self.url.host_str().unwrap_or_default().trim_matches(['[', ']']);
         host == "localhost" || host.parse().is_ok_and(|address: IpAddr| address.is_loopback())
     }
+}
+
+fn authorization(token: &str) -> Result<HeaderValue, PrometheusError> {
+    let token = token.trim();
+    let value = HeaderValue::try_from(format!("Bearer {token}")).ok();
+    let mut value = value.filter(|_| !token.is_empty()).ok_or(PrometheusError::Setting(
+        "the token for Prometheus must be one line; `oc whoami -t` prints yours",
+    ))?;
+    value.set_sensitive(true);
+    Ok(value)
+}
+
+fn authorities(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, PrometheusError> {
+    let all = CertificateDer::pem_slice_iter(pem).collect::<Result<Vec<_>, _>>();
+    all.ok().filter(|all| !all.is_empty()).ok_or(PrometheusError::Setting(
+        "the CA of Prometheus has no certificate; give PEM with BEGIN CERTIFICATE lines",
+    ))
 }
 
 /// Returns the message of an error and of its causes.

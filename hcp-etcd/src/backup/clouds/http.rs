@@ -6,6 +6,8 @@ use std::time::Duration;
 use std::{fmt, io, iter};
 
 use async_trait::async_trait;
+use hcp_core::Reloading;
+use hyper::header::{HeaderValue, USER_AGENT};
 use hyper::{Method, StatusCode, Uri};
 use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
 use hyper_util::client::legacy::Client;
@@ -40,10 +42,16 @@ const RETRY: HttpErrorKind = HttpErrorKind::Request;
 /// Sends the requests of the store.
 #[derive(Clone)]
 pub(in crate::backup) struct Http {
-    client: Arc<Mutex<Client<HttpsConnector<Route>, Sending>>>,
-    connector: HttpsConnector<Route>,
+    connections: Reloading<Arc<Connections>, BackupError>,
     route: Route,
     pub(in crate::backup) crypto: Arc<HostCrypto>,
+}
+
+/// The connections that trust one set of authorities.
+struct Connections {
+    client: Mutex<Client<HttpsConnector<Route>, Sending>>,
+    connector: HttpsConnector<Route>,
+    provider: Arc<CryptoProvider>,
 }
 
 impl Http {
@@ -53,25 +61,29 @@ impl Http {
         bundle: Option<&str>,
         environment: &Environment,
     ) -> Result<Self, BackupError> {
-        let mut tls = tls.cloned().map_or_else(|| trusting(bundle), Ok).map_err(|problem| {
-            BackupError::Config(format!("{problem}, or set `tls` in the store's configuration"))
-        })?;
-        // The connector sets the protocols, and panics if they are already set.
-        tls.alpn_protocols.clear();
         let route = Route::of(environment)?;
-        let crypto = Arc::new(HostCrypto(Arc::clone(tls.crypto_provider())));
-        // Machines and pods get their credentials from an address without TLS.
-        let connector = HttpsConnectorBuilder::new()
-            .with_tls_config(tls)
-            .https_or_http()
-            .enable_http1()
-            .wrap_connector(route.clone());
-        Ok(Self { client: Arc::new(Mutex::new(pool(&connector))), connector, route, crypto })
+        let connections = if let Some(tls) = tls {
+            Reloading::fixed(Arc::new(Connections::new(tls.clone(), route.clone())))
+        } else {
+            let file = bundle.or_else(|| environment.get("SSL_CERT_FILE"));
+            let bundle = bundle.map(str::to_owned);
+            let route = route.clone();
+            let load = move || match trusting(bundle.as_deref()) {
+                Ok(tls) => Ok(Arc::new(Connections::new(tls, route.clone()))),
+                Err(problem) => Err(BackupError::Config(format!(
+                    "{problem}, or set `tls` in the store's configuration"
+                ))),
+            };
+            Reloading::load("the CA of the store", file, load)?
+        };
+        let crypto = Arc::new(HostCrypto(Arc::clone(&connections.current().provider)));
+        Ok(Self { connections, route, crypto })
     }
 
     /// Sends a request, and repeats it with more patience if the connection is silent.
     async fn send(&self, request: &HttpRequest) -> Result<HttpResponse, HttpError> {
-        let client = || self.client.lock().unwrap_or_else(PoisonError::into_inner);
+        let connections = self.connections.current();
+        let client = || connections.client.lock().unwrap_or_else(PoisonError::into_inner);
         let server = request.uri();
         // A server may need minutes to join the parts of an upload.
         let joins = request.method() == Method::POST && continues_upload(request);
@@ -90,7 +102,7 @@ impl Http {
             }
             warn!(host = server.host(), ?patience, "a connection to the store transfers no data");
             // A firewall that has forgotten this connection has forgotten the idle ones, too.
-            *client() = pool(&self.connector);
+            *client() = pool(&connections.connector);
         }
         Err(self.explain(server, &silent(LONGEST_SILENCE)))
     }
@@ -123,6 +135,21 @@ impl Http {
             kind,
             format!("{}{}{remedy}", texts.join(": "), proxy.unwrap_or_default()).into(),
         )
+    }
+}
+
+impl Connections {
+    fn new(mut tls: ClientConfig, route: Route) -> Self {
+        // The connector sets the protocols, and panics if they are already set.
+        tls.alpn_protocols.clear();
+        let provider = Arc::clone(tls.crypto_provider());
+        // Machines and pods get their credentials from an address without TLS.
+        let connector = HttpsConnectorBuilder::new()
+            .with_tls_config(tls)
+            .https_or_http()
+            .enable_http1()
+            .wrap_connector(route);
+        Self { client: Mutex::new(pool(&connector)), connector, provider }
     }
 }
 
@@ -188,7 +215,8 @@ impl HttpConnector for Http {
 
 #[async_trait]
 impl HttpService for Http {
-    async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
+    async fn call(&self, mut request: HttpRequest) -> Result<HttpResponse, HttpError> {
+        request.headers_mut().insert(USER_AGENT, HeaderValue::from_static(hcp_core::user_agent!()));
         let mut outage = Outage::default();
         loop {
             let answer = match self.send(&request).await {

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use configparser::ini::Ini;
+use hcp_core::Reloading;
 use object_store::CredentialProvider;
 use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey as Key, AwsCredential};
 
@@ -31,6 +32,10 @@ pub(in crate::backup) struct Profile {
     location: Location,
     settings: BTreeMap<String, String>,
 }
+
+/// The access key of a profile. The kubelet replaces its files when their Secret is rotated.
+#[derive(Debug)]
+struct AccessKey(Reloading<Arc<AwsCredential>, BackupError>);
 
 impl Profile {
     /// Reads the named profile, or else that of `AWS_PROFILE`, or else the default one.
@@ -96,8 +101,11 @@ impl Profile {
         if self.get("aws_access_key_id").is_none() && self.get("aws_secret_access_key").is_none() {
             return Ok(builder);
         }
-        self.access_key()?;
-        Ok(builder.with_credentials(Arc::new(self.location.clone())))
+        let location = self.location.clone();
+        let files = self.location.config.iter().chain(&self.location.credentials);
+        let load = move || location.clone().read()?.access_key().map(Arc::new);
+        let key = Reloading::load("the access key of the AWS profile", files, load)?;
+        Ok(builder.with_credentials(Arc::new(AccessKey(key))))
     }
 
     fn access_key(&self) -> Result<AwsCredential, BackupError> {
@@ -159,16 +167,12 @@ impl Location {
     }
 }
 
-/// Reads the files for each request, because the kubelet replaces them when their Secret is rotated.
 #[async_trait]
-impl CredentialProvider for Location {
+impl CredentialProvider for AccessKey {
     type Credential = AwsCredential;
 
     async fn get_credential(&self) -> object_store::Result<Arc<AwsCredential>> {
-        let location = self.clone();
-        let key = tokio::task::spawn_blocking(|| location.read()?.access_key()).await?;
-        key.map(Arc::new)
-            .map_err(|error| object_store::Error::Generic { store: "S3", source: error.into() })
+        Ok(self.0.current())
     }
 }
 

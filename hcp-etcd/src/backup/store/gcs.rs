@@ -2,7 +2,12 @@
 
 use std::sync::Arc;
 
-use object_store::gcp::{GoogleCloudStorageBuilder, GoogleConfigKey};
+use async_trait::async_trait;
+use hcp_core::Reloading;
+use object_store::CredentialProvider;
+use object_store::gcp::{
+    GcpCredential, GcpCredentialProvider, GoogleCloudStorageBuilder, GoogleConfigKey,
+};
 use rustls::ClientConfig;
 
 use crate::grpc::Secret;
@@ -29,6 +34,10 @@ pub struct GcsConfig {
     /// The TLS configuration. `None` trusts the operating system's authorities, and uses the installed crypto provider.
     pub tls: Option<Arc<ClientConfig>>,
 }
+
+/// The source of tokens. It follows the file with the key of the service account.
+#[derive(Debug)]
+struct Tokens(Reloading<GcpCredentialProvider, BackupError>);
 
 impl GcsConfig {
     /// Creates the configuration for a bucket, with credentials from the environment.
@@ -68,9 +77,25 @@ impl BackupStore {
         }
         let http = Http::new(config.tls.as_deref(), None, &Environment::of_process())?;
         builder = builder.with_bucket_name(&config.bucket).with_retry(quick_retries());
-        let built =
-            builder.with_crypto_provider(http.crypto.clone()).with_http_connector(http).build();
-        Ok(Self::new(Arc::new(built.map_err(|error| refused(explain(&error.to_string())))?)))
+        builder = builder.with_crypto_provider(http.crypto.clone()).with_http_connector(http);
+        let build = move |builder: GoogleCloudStorageBuilder| {
+            builder.build().map_err(|error| refused(explain(&error.to_string())))
+        };
+        let files = [GoogleConfigKey::ServiceAccount, GoogleConfigKey::ApplicationCredentials];
+        let files = files.iter().filter_map(|key| builder.get_config_value(key));
+        let source = builder.clone();
+        let load = move || Ok(Arc::clone(build(source.clone())?.credentials()));
+        let tokens = Tokens(Reloading::load("the key for Google Cloud Storage", files, load)?);
+        Ok(Self::new(Arc::new(build(builder.with_credentials(Arc::new(tokens)))?)))
+    }
+}
+
+#[async_trait]
+impl CredentialProvider for Tokens {
+    type Credential = GcpCredential;
+
+    async fn get_credential(&self) -> object_store::Result<Arc<GcpCredential>> {
+        self.0.current().get_credential().await
     }
 }
 

@@ -126,7 +126,7 @@ impl Drills {
         match Box::pin(self.drill_newest()).await {
             Ok(None) => false,
             Ok(Some(backup)) => {
-                info!(cluster, backup = backup.id(), "a drill has proved the backup");
+                info!(name: "drill-passed", cluster, backup = backup.id(), "a drill has proved the backup");
                 let now = SystemClock.now();
                 self.remember(LastDrill { proved: Some(now), has_failed: false }).await;
                 self.show_proof(now);

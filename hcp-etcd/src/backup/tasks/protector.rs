@@ -18,7 +18,7 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-use self::endpoint::Exporter;
+pub use self::endpoint::MetricsEndpoint;
 pub use self::metrics::ProtectorMetrics;
 pub use self::problems::{Problem, ProblemReason, Protection};
 use self::publisher::Publisher;
@@ -55,6 +55,7 @@ pub struct Protector {
     keep: Duration,
     drills: Option<Schedule>,
     listener: Option<TcpListener>,
+    registry: Registry,
     state: Publisher,
 }
 
@@ -118,6 +119,7 @@ impl Protector {
             keep: DAY,
             drills: Some(Schedule::every(DAY)),
             listener: None,
+            registry: Registry::default(),
         }
     }
 
@@ -157,6 +159,14 @@ impl Protector {
         self
     }
 
+    /// Serves the metrics of this registry too, such as those of your process. It must have no
+    /// prefix. [`with_metrics`](Self::with_metrics) overrides this setting.
+    #[must_use]
+    pub fn with_registry(mut self, registry: Registry) -> Self {
+        self.registry = registry;
+        self
+    }
+
     /// Puts the metrics into your registry. A [listener](Self::with_listener) then serves only
     /// `/readyz` and `/livez`. By default, a protector has its own registry.
     #[must_use]
@@ -172,6 +182,7 @@ impl Protector {
     }
 
     /// Protects etcd until `stop` is cancelled. While etcd or the store is down, it keeps trying, and is not ready.
+    /// After the stop, it stores the last writes, and gives a running backup 15 seconds to finish.
     ///
     /// # Errors
     /// [`ProtectError`] if only other settings, credentials or permissions can help.
@@ -181,9 +192,10 @@ impl Protector {
         }
         let listener = self.listener.take();
         let mut registry = None;
-        let register = || ProtectorMetrics::register(registry.insert(Registry::default()));
+        let own = std::mem::take(&mut self.registry);
+        let register = || ProtectorMetrics::register(registry.insert(own));
         let metrics = self.state.metrics.get_or_insert_with(register).etcd().clone();
-        let exporter = Exporter { registry, state: self.subscribe() };
+        let endpoint = MetricsEndpoint { registry, state: self.subscribe() };
         self.state.publish(Protection::default());
         let protecting = async {
             while let Some(client) = stop.run_until_cancelled(self.connect()).await {
@@ -193,7 +205,7 @@ impl Protector {
         };
         tokio::select! {
             ended = protecting => ended,
-            never = exporter.serve(listener) => match never {},
+            never = endpoint.serve(listener) => match never {},
         }
     }
 

@@ -5,6 +5,7 @@ mod checks;
 
 use std::error::Error;
 use std::fmt;
+use std::future::pending;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -27,6 +28,7 @@ use crate::recovery::Depth;
 use super::endurance::{Endurance, ROTATION};
 #[cfg(feature = "metrics")]
 use super::metrics::OfCluster;
+use super::underway::Underway;
 use super::versions::Versions;
 use crate::backup::formats::manifest::stem;
 use crate::backup::store::Claimant;
@@ -84,6 +86,7 @@ pub struct Backups {
     is_counted: bool,
     permits: Arc<Semaphore>,
     on_deletion: Box<dyn Fn(&Backup) + Send + Sync>,
+    graceful_stop: Option<(CancellationToken, Underway)>,
     replica: Claimant,
     claim: Option<Path>,
     /// A revision that etcd had reached at this time. A later backup with a lower one is of another etcd.
@@ -107,6 +110,7 @@ impl Backups {
             schedule: Schedule::default(),
             retention: Retention::default(),
             replica: Claimant::new(),
+            graceful_stop: None,
             claim: None,
             attach: None,
             versions: None,
@@ -128,6 +132,14 @@ impl Backups {
     #[must_use]
     pub const fn with_schedule(mut self, schedule: Schedule) -> Self {
         self.schedule = schedule;
+        self
+    }
+
+    /// Also ends the schedule when `stop` is cancelled, but gives a running backup 15 seconds to
+    /// finish. Use this token for SIGTERM. The token of [`run`](Self::run) abandons a backup at once.
+    #[must_use]
+    pub fn with_graceful_stop(mut self, stop: CancellationToken) -> Self {
+        self.graceful_stop = Some((stop, Underway::default()));
         self
     }
 
@@ -254,6 +266,13 @@ impl Backups {
     ) -> Result<(), Arc<BackupError>> {
         let (permits, mut endurance) = (Arc::clone(&self.permits), Endurance::default());
         let mut backoff = FIRST_RETRIES.build();
+        let graceful_stop = self.graceful_stop.clone();
+        let cluster = self.cluster.clone();
+        let finishing = async {
+            let Some((stop, underway)) = &graceful_stop else { return pending().await };
+            stop.cancelled().await;
+            underway.finish(&cluster).await;
+        };
         let working = async {
             loop {
                 let (permit, client) = (permits.acquire().await, self.client.clone());
@@ -270,7 +289,11 @@ impl Backups {
                 self.wait(pause, problem.is_some()).await;
             }
         };
-        let ended = stop.run_until_cancelled(working).await;
+        let ended = tokio::select! {
+            biased;
+            () = finishing => None,
+            ended = stop.run_until_cancelled(working) => ended,
+        };
         Box::pin(self.release()).await;
         ended.unwrap_or(Ok(()))
     }
@@ -447,6 +470,7 @@ impl Backups {
     }
 
     async fn take_whole(&mut self, name: Timestamp, has_snapshot: bool) -> Result<(), BackupError> {
+        let _running = self.graceful_stop.as_ref().map(|(_, underway)| underway.begin());
         match self.attachment().await {
             Ok(attachment) => self.take(name, attachment).await,
             Err(source) => {
@@ -483,9 +507,8 @@ impl Backups {
         let began = Instant::now();
         let backup =
             Box::pin(self.store.take_for(name, &self.cluster, &self.client, attachment)).await?;
-        let (hosted_cluster, took) = (self.client.topology().name(), began.elapsed());
-        let Backup { member, revision, size, .. } = &backup;
-        info!(hosted_cluster, %member, revision, size, ?took, "backup taken");
+        let took = began.elapsed();
+        log_backup(&self.client, &backup, took);
         let _ = self.newest.send_replace(Some(backup.clone()));
         if let Some(versions) = &mut self.versions {
             versions.note(&[&backup]);
@@ -531,6 +554,13 @@ impl Backups {
         // If the host stops us during the request, `run` repeats it.
         self.claim = None;
     }
+}
+
+/// Logs a backup of a schedule or a recorder. A host can select the event by its name.
+pub(super) fn log_backup(client: &Client, backup: &Backup, took: Duration) {
+    let hosted_cluster = client.topology().name();
+    let Backup { member, revision, size, .. } = backup;
+    info!(name: "backup-taken", hosted_cluster, %member, revision, size, ?took, "backup taken");
 }
 
 impl fmt::Debug for Backups {

@@ -221,13 +221,16 @@ impl EtcdTask {
         let drilling = drills.map(|drills| drills.run(stop.clone()).boxed());
         let others = join(OptionFuture::from(recording), OptionFuture::from(drilling));
         let others = after_first_backup(others.map(drop), newest.clone(), stop.clone());
-        let mut run = join(backups.run(stop.clone()), others).map(drop).boxed();
+        let abandon = CancellationToken::new();
+        let backups = backups.with_graceful_stop(stop.clone());
+        let mut run = join(backups.run(abandon.clone()), others).map(drop).boxed();
         tokio::select! {
             biased;
             () = self.until_runbook(true) => stop.cancel(),
             () = self.record_backups(newest) => return Ok(()),
             () = &mut run => return Ok(()),
         }
+        abandon.cancel();
         run.await;
         Err("no backups are taken during a restore, a move or a recovery; finish or undo that run"
             .into())

@@ -4,12 +4,14 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use async_trait::async_trait;
 use jiff::Timestamp;
+use tokio::time::Instant;
 use tracing::warn;
 
 use super::etcd::{Etcd, Live, Watch};
 use crate::backup::formats::chain::owner;
 use crate::backup::formats::distrust::{NONE_HEALTHY, NOT_ASKED};
 use crate::backup::store::source::{CLUSTER_VERSION, compared, followed, openshift_id_in, source};
+use crate::backup::tasks::scheduler::log_backup;
 use crate::backup::{Backup, BackupError, BackupStore};
 use crate::diagnosis::{ClusterState, Diagnosis, Stores};
 use crate::grpc::Client;
@@ -120,7 +122,11 @@ impl Etcd for Members {
     }
 
     async fn back_up(&self, store: &BackupStore, cluster: &str) -> Result<Backup, BackupError> {
-        store.take(cluster, &self.client()).await
+        let client = self.client();
+        let began = Instant::now();
+        let backup = store.take(cluster, &client).await?;
+        log_backup(&client, &backup, began.elapsed());
+        Ok(backup)
     }
 }
 

@@ -9,7 +9,6 @@ use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use futures_util::FutureExt as _;
 use jiff::{SignedDuration, Timestamp};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until};
@@ -30,6 +29,7 @@ use crate::backup::tasks::allowance::Allowance;
 use crate::backup::tasks::endurance::Endurance;
 #[cfg(feature = "metrics")]
 use crate::backup::tasks::metrics::TimeMetric;
+use crate::backup::tasks::underway::Underway;
 use crate::backup::{BackupError, BackupStore};
 use crate::grpc::Client;
 use crate::health::HashKv;
@@ -67,6 +67,8 @@ pub struct Recorder {
     hash_period: Duration,
     keep: Duration,
     renews_base: bool,
+    /// `None` if a stop does not wait for a backup.
+    underway: Option<Underway>,
     state: watch::Sender<Recording>,
     #[cfg(feature = "metrics")]
     metric: Option<TimeMetric>,
@@ -135,6 +137,7 @@ impl Recorder {
             hash_period: Duration::from_secs(10 * 60),
             keep: Duration::from_secs(24 * 60 * 60),
             renews_base: false,
+            underway: None,
             state: watch::Sender::default(),
             #[cfg(feature = "metrics")]
             metric: None,
@@ -169,6 +172,13 @@ impl Recorder {
     #[must_use]
     pub const fn with_renewed_base(mut self) -> Self {
         self.renews_base = true;
+        self
+    }
+
+    /// After a stop, gives the backup with which a recording begins 15 more seconds to finish.
+    #[must_use]
+    pub fn finishing_backups(mut self) -> Self {
+        self.underway = Some(Underway::default());
         self
     }
 
@@ -233,11 +243,18 @@ impl Recorder {
                 sleep(self.period).await;
             }
         };
+        let giving_up = async {
+            stop.cancelled().await;
+            if let Some(underway) = &self.underway {
+                underway.finish(&self.cluster).await;
+            }
+            sleep(STOP_TIMEOUT).await;
+        };
         tokio::select! {
-                    biased;
-                    () = watching_clock => Ok(()),
-        ended = working => ended,
-        () = stop.cancelled().then(|()| sleep(STOP_TIMEOUT)) => Ok(()),
+            biased;
+            () = watching_clock => Ok(()),
+            ended = working => ended,
+            () = giving_up => Ok(()),
         }
     }
 

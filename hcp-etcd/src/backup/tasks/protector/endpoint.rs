@@ -1,4 +1,4 @@
-//! [`Exporter`]: the metrics and the probes of a protector, over HTTP.
+//! [`MetricsEndpoint`]: the metrics and the probes of a protector or a recorder, over HTTP.
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;
@@ -25,14 +25,23 @@ const CONNECTIONS: usize = 32;
 const PATIENCE: Duration = Duration::from_secs(10);
 const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
-pub(super) struct Exporter {
+/// Serves `/metrics`, `/readyz` and `/livez` without TLS, as a [`Protector`](super::Protector) does.
+#[derive(Debug)]
+pub struct MetricsEndpoint {
     /// `None` if the host serves the metrics.
     pub(super) registry: Option<Registry>,
     pub(super) state: Receiver<Protection>,
 }
 
-impl Exporter {
-    pub(super) async fn serve(&self, listener: Option<TcpListener>) -> Infallible {
+impl MetricsEndpoint {
+    /// Creates an endpoint for the metrics of `registry`. `state` decides the answer of `/readyz`.
+    #[must_use]
+    pub const fn new(registry: Registry, state: Receiver<Protection>) -> Self {
+        Self { registry: Some(registry), state }
+    }
+
+    /// Answers requests until the future is dropped. Without a listener, it only waits.
+    pub async fn serve(&self, listener: Option<TcpListener>) -> Infallible {
         let Some(listener) = listener else { return pending().await };
         let mut connections = FuturesUnordered::new();
         loop {

@@ -34,12 +34,14 @@ impl Protector {
         let recorder = Recorder::new(store.clone(), cluster, client.clone())
             .with_period(self.period)
             .keeping(self.keep)
+            .finishing_backups()
             .with_metrics(metrics);
         let backups = Backups::new(store.clone(), cluster, client.clone())
             .with_schedule(self.schedule)
             .with_retention(self.retention.clone())
             .with_change_checks(self.period)
             .beside(&recorder)
+            .with_graceful_stop(stop.clone())
             .with_metrics(metrics);
         let drills = self.drills.map(|schedule| {
             Drills::new(store.clone(), cluster, schedule).with_metrics(metrics, cluster)
@@ -109,7 +111,7 @@ impl Protector {
         let parts = async {
             let ((), backed_up, streamed, ()) = tokio::join!(
                 Box::pin(monitor.run(stop.clone())),
-                ending_all(stop, Box::pin(backups.try_run(stop.clone()))),
+                ending_all(stop, Box::pin(backups.try_run(CancellationToken::new()))),
                 ending_all(stop, recording),
                 drilling,
             );

@@ -282,8 +282,7 @@ fn scope(part: &str) -> Scope {
 }
 
 fn token(config: &MetricsProxyConfig) -> Result<BearerToken, ConfigError> {
-    let text = std::fs::read_to_string(&config.token_file).map_err(Error::from);
-    text.and_then(|text| Ok(BearerToken::new(&text)?)).map_err(|error| ConfigError::File {
+    BearerToken::from_file(&config.token_file).map_err(|error| ConfigError::File {
         key: "metrics_proxy.token_file",
         problem: format!("{}: {error}", config.token_file.display()),
     })

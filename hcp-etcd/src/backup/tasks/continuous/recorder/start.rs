@@ -16,6 +16,7 @@ use crate::backup::tasks::allowance::Allowance;
 use crate::backup::tasks::continuous::end::Gap;
 use crate::backup::tasks::continuous::etcd::Live;
 use crate::backup::tasks::continuous::resume::Start;
+use crate::backup::tasks::underway::Underway;
 use crate::backup::{Backup, BackupError};
 use crate::time::after;
 
@@ -170,7 +171,9 @@ impl Recorder {
     async fn take_base(&self, earlier: &Coverage, live: &Live) -> Result<Start, BackupError> {
         self.now();
         let steps = self.memory().clock.steps;
+        let running = self.underway.as_ref().map(Underway::begin);
         let taken = self.etcd.back_up(&self.store, &self.cluster).await;
+        drop(running);
         self.count_base(live);
         info!(
             hosted_cluster = self.label,

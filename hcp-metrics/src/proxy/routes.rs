@@ -1,0 +1,61 @@
+//! The routes that a host adds to the proxy, such as the metrics of its process.
+
+use std::fmt;
+use std::sync::Arc;
+
+use http::header::ALLOW;
+use http::request::Parts;
+use http::{HeaderValue, Method, Response, StatusCode};
+
+use super::body::ProxyBody;
+use super::config::ProxyConfig;
+use super::service::{ClientCertificate, ProxyService, plain};
+
+type Handler = dyn Fn(&ProxyService) -> Response<String> + Send + Sync;
+
+#[derive(Clone)]
+pub(super) struct OwnRoute {
+    method: Method,
+    path: String,
+    handler: Arc<Handler>,
+}
+
+impl ProxyConfig {
+    /// Answers one path with your function, such as `/-/metrics` for the metrics of the proxy
+    /// itself. A required client certificate protects this path too.
+    #[must_use]
+    pub fn with_route(
+        mut self,
+        method: Method,
+        path: impl Into<String>,
+        handler: impl Fn(&ProxyService) -> Response<String> + Send + Sync + 'static,
+    ) -> Self {
+        self.routes.push(OwnRoute { method, path: path.into(), handler: Arc::new(handler) });
+        self
+    }
+}
+
+/// Returns `None` if the request is not for such a route, or lacks its certificate.
+pub(super) fn answer(
+    service: &ProxyService,
+    config: &ProxyConfig,
+    head: &Parts,
+) -> Option<Response<ProxyBody>> {
+    let route = config.routes.iter().find(|route| route.path == head.uri.path())?;
+    if config.client_certificate_required {
+        head.extensions.get::<ClientCertificate>()?;
+    }
+    if head.method == route.method {
+        return Some((route.handler)(service).map(ProxyBody::full));
+    }
+    let text = format!("method not allowed: use {}", route.method);
+    let mut refusal = plain(StatusCode::METHOD_NOT_ALLOWED, &text);
+    refusal.headers_mut().insert(ALLOW, HeaderValue::try_from(route.method.as_str()).ok()?);
+    Some(refusal)
+}
+
+impl fmt::Debug for OwnRoute {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}", self.method, self.path)
+    }
+}
