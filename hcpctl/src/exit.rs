@@ -1,7 +1,6 @@
 //! Exit codes, and the last words of a command that has failed.
 
 use std::fmt;
-use std::io::{self, Write as _};
 use std::process::ExitCode;
 
 use anyhow::Error;
@@ -12,7 +11,6 @@ use hcp::etcd::backup::BackupError;
 use hcp::etcd::kube::SetRestoreError;
 use hcp::runbooks::{RunbookError, Stopped};
 
-use crate::colour::coloured;
 use crate::hints::{backup_error, of_plain_restore, with_hints};
 
 pub(crate) const HELP: &str = "Exit codes: 0 done, 1 refused or needs attention, 2 wrong usage, \
@@ -90,7 +88,7 @@ pub(crate) fn report(error: &Error, cluster: &str) -> Exit {
     if let Some(state) = stopped.and_then(|stopped| stopped.unfinished) {
         text = format!("{text}\nwarning: {state}. {RESUME}");
     }
-    let _ = writeln!(io::stderr(), "{}", coloured(&text, &io::stderr()));
+    crate::output::note(text);
     if let Some(Ended(exit, _)) = error.downcast_ref() {
         return *exit;
     }

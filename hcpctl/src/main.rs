@@ -32,6 +32,7 @@ mod retention;
 mod runbook;
 mod selection;
 mod serve;
+mod service;
 mod signal;
 mod skew;
 mod sriov;
@@ -47,13 +48,12 @@ use anyhow::{Result, anyhow};
 use clap::error::ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand;
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 use clap_complete::Shell;
-use tracing_subscriber::filter::{LevelFilter, Targets};
-use tracing_subscriber::layer::SubscriberExt as _;
-use tracing_subscriber::util::SubscriberInitExt as _;
+use tracing_subscriber::filter::LevelFilter;
 
 use crate::cluster::Kube;
 use crate::exit::Exit;
 use crate::output::{Output, note, print};
+use crate::service::log::{self, CommandKind, LogFormat};
 use crate::signal::interruptible;
 use crate::usage::slips;
 
@@ -69,9 +69,13 @@ struct Cli {
     /// The format of the result
     #[arg(long, short, global = true, default_value = "text", help_heading = "Global options")]
     output: Output,
-    /// off, error, warn, info or debug [default: info for serve, otherwise off]
+    /// off, error, warn, info or debug [default: info for serve and metrics proxy, otherwise only the main events]
     #[arg(long, global = true, value_name = "LEVEL", help_heading = "Global options")]
     log: Option<LevelFilter>,
+    /// The format of the log, progress and errors; json writes one line for each event
+    #[arg(long, global = true, value_name = "FORMAT", default_value = "text")]
+    #[arg(help_heading = "Global options")]
+    log_format: LogFormat,
 }
 
 #[derive(Subcommand)]
@@ -175,15 +179,21 @@ fn command_line() -> clap::Command {
 fn start(cli: Cli) -> Result<Exit> {
     let provider = rustls::crypto::ring::default_provider();
     provider.install_default().map_err(|_| anyhow!("TLS is set up already"))?;
-    let serves =
-        matches!(cli.command, Command::Serve(_) | Command::Metrics(metrics::Command::Proxy(_)));
-    let level = cli.log.unwrap_or(if serves { LevelFilter::INFO } else { LevelFilter::OFF });
-    // At the level `trace`, dependencies print the bytes on the wire, which include Secrets.
-    let targets = Targets::new().with_default(level.min(LevelFilter::DEBUG));
-    // Many commands take a backup, and all must name a member that it could not compare.
-    let targets = targets.with_target("hcp_etcd::unchecked", cli.log.unwrap_or(LevelFilter::WARN));
-    let log = tracing_subscriber::fmt::layer().with_writer(std::io::stderr);
-    tracing_subscriber::registry().with(log.log_internal_errors(false)).with(targets).init();
+    hcp::core::user_agent::install(concat!("hcpctl/", env!("CARGO_PKG_VERSION")))?;
+    let kind = match cli.command {
+        Command::Serve(_) | Command::Metrics(metrics::Command::Proxy(_)) => CommandKind::Server,
+        Command::Etcd(etcd::Command::Protect(_)) | Command::Backup(backup::Command::Record(_)) => {
+            CommandKind::Protector
+        }
+        _ => CommandKind::Task,
+    };
+    log::install(kind, cli.log, cli.log_format);
+    #[cfg(all(target_os = "linux", target_env = "gnu"))]
+    if (kind == CommandKind::Protector || matches!(cli.command, Command::Serve(_)))
+        && let Err(error) = service::allocator::restart_with_fixed_threshold()
+    {
+        tracing::warn!(%error, "memory may grow with each backup; set MALLOC_MMAP_THRESHOLD_=131072");
+    }
 
     #[cfg(unix)]
     open_files::raise_limit();

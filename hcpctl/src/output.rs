@@ -4,11 +4,11 @@ use std::fmt::Display;
 use std::io::{self, ErrorKind, Write as _};
 
 use anyhow::{Context as _, Result};
-use hcp::etcd::{Clock as _, SystemClock};
 use serde::Serialize;
 
 use crate::colour::coloured;
 use crate::exit::Exit;
+pub(crate) use crate::service::log::note;
 
 #[derive(Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Output {
@@ -52,16 +52,6 @@ pub(crate) fn print(text: impl Display) -> Result<()> {
         Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(()),
         other => other.context("cannot write to standard output"),
     }
-}
-
-/// Tells the user something. A lost message must not stop a restore.
-pub(crate) fn note(text: impl Display) {
-    let _ = writeln!(io::stderr(), "{}", coloured(text.to_string().trim_end(), &io::stderr()));
-}
-
-/// Tells the user something, with the time. A program that runs for months needs it.
-pub(crate) fn log(text: impl Display) {
-    note(format_args!("{:.0} {text}", SystemClock.now()));
 }
 
 pub(crate) fn lines(items: impl IntoIterator<Item = impl Display>) -> String {

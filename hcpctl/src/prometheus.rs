@@ -1,9 +1,8 @@
 //! The token and the CA of a Prometheus or an Alertmanager.
 
-use std::fs;
 use std::path::PathBuf;
 
-use anyhow::{Context as _, Result};
+use anyhow::Result;
 use hcp::usage::{PrometheusApi, PrometheusError};
 
 use crate::exit::Exit;
@@ -23,22 +22,19 @@ pub(crate) struct PrometheusLogin {
 
 impl PrometheusLogin {
     pub(crate) fn api(&self, url: &str) -> Result<PrometheusApi> {
-        let wrong = |error: PrometheusError| Exit::Usage.because(error.to_string());
-        let mut api = PrometheusApi::new(url).map_err(wrong)?;
-        let token = match &self.prometheus_token_file {
-            // The name is not repeated, because somebody may have given the token in its place.
-            Some(file) => Some(fs::read_to_string(file).context("cannot read the token's file")?),
-            None => std::env::var_os(TOKEN_VARIABLE)
-                .filter(|token| !token.is_empty())
-                .map(|token| token.to_string_lossy().into_owned()),
+        let wrong = |error: PrometheusError| match error {
+            PrometheusError::Setting(problem) => Exit::Usage.because(problem),
+            other => other.into(),
         };
-        if let Some(token) = token {
-            api = api.with_token(&token).map_err(wrong)?;
+        let mut api = PrometheusApi::new(url).map_err(wrong)?;
+        let variable = std::env::var_os(TOKEN_VARIABLE).filter(|token| !token.is_empty());
+        if let Some(file) = &self.prometheus_token_file {
+            api = api.with_token_file(file).map_err(wrong)?;
+        } else if let Some(token) = variable {
+            api = api.with_token(&token.to_string_lossy()).map_err(wrong)?;
         }
         if let Some(file) = &self.prometheus_ca_file {
-            api = api.with_ca(
-                &fs::read(file).with_context(|| format!("cannot read {}", file.display()))?,
-            )?;
+            api = api.with_ca_file(file)?;
         }
         Ok(api)
     }

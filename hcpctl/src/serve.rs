@@ -7,12 +7,11 @@ use anyhow::{Context as _, Result};
 use hcp::core::jiff::Timestamp;
 use hcp::runtime::{Config, DumpFiles, Runtime};
 use tokio::net::TcpListener;
-use tokio_util::sync::CancellationToken;
 
 use crate::cluster::Kube;
 use crate::exit::Exit;
 use crate::output::{Output, note};
-use crate::signal;
+use crate::service::{self, Service};
 
 #[derive(clap::Args)]
 pub(crate) struct Serve {
@@ -33,6 +32,7 @@ pub(crate) struct Serve {
 impl Serve {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
         output.only_text()?;
+        let service = Service::new()?;
         if kube.namespace.is_some() {
             return Err(
                 Exit::Usage.because("serve works in all namespaces; use selectors instead of -n")
@@ -41,7 +41,8 @@ impl Serve {
         let mut config = self.config.map(Config::read).transpose()?.unwrap_or_default();
         config.listen = self.listen.unwrap_or(config.listen);
         if !self.file.is_empty() {
-            return show(DumpFiles::read_all(&self.file, self.at)?, listen(&config).await?).await;
+            let files = DumpFiles::read_all(&self.file, self.at)?;
+            return show(files, listen(&config).await?, service).await;
         }
         let management = kube.connect().await?;
         let runtime = Runtime::from_config(management.client.clone(), &config)?;
@@ -54,18 +55,12 @@ impl Serve {
             let scheme = if proxy.certificate_file.is_some() { "https" } else { "http" };
             note(format!("targets for Prometheus: {scheme}://{}/targets", proxy.listen));
         }
-        let stop = CancellationToken::new();
-        let mut running = runtime.run(listener, stop.clone());
-        tokio::select! {
-            () = &mut running => return Ok(Exit::Done),
-            received = signal::received() => received?,
-        }
-        stop.cancel();
-        let ending = async {
+        let running = runtime.with_root_registry(service::registry()).run(listener, service.stop());
+        let work = async {
             running.await;
             Ok(Exit::Done)
         };
-        signal::interruptible(ending, "the next start resumes unfinished work").await
+        service.run(work, async || ()).await
     }
 }
 
@@ -79,11 +74,12 @@ async fn listen(config: &Config) -> Result<TcpListener> {
     TcpListener::bind(config.listen).await.with_context(failed)
 }
 
-async fn show(files: DumpFiles, listener: TcpListener) -> Result<Exit> {
+async fn show(files: DumpFiles, listener: TcpListener, service: Service) -> Result<Exit> {
     note(format!("status page: http://{}/", listener.local_addr()?));
-    tokio::select! {
-        () = files.serve(listener, CancellationToken::new()) => {}
-        received = signal::received() => received?,
-    }
-    Ok(Exit::Done)
+    let serving = files.serve(listener, service.stop());
+    let work = async {
+        serving.await;
+        Ok(Exit::Done)
+    };
+    service.run(work, async || ()).await
 }

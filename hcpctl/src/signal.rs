@@ -3,31 +3,80 @@
 use std::io;
 
 use anyhow::Result;
+#[cfg(unix)]
+use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use crate::exit::Exit;
 
-/// Waits until somebody asks the process to end.
-pub(crate) async fn received() -> io::Result<()> {
+/// SIGTERM and Ctrl-C.
+pub(crate) struct Terminations {
     #[cfg(unix)]
-    {
-        use tokio::signal::unix::{SignalKind, signal};
-        let mut terminate = signal(SignalKind::terminate())?;
-        let hangup = async {
-            if ends_at_hangup() { signal(SignalKind::hangup()).ok()?.recv().await } else { None }
-        };
-        tokio::select! {
-            biased;
-            Some(()) = hangup => Ok(()),
-            result = tokio::signal::ctrl_c() => result,
-            _ = terminate.recv() => Ok(()),
+    signals: [Signal; 2],
+}
+
+/// SIGHUP.
+pub(crate) struct Hangups {
+    #[cfg(unix)]
+    signal: Signal,
+}
+
+impl Terminations {
+    pub(crate) fn listen() -> io::Result<Self> {
+        Ok(Self {
+            #[cfg(unix)]
+            signals: [signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?],
+        })
+    }
+
+    pub(crate) async fn next(&mut self) {
+        #[cfg(unix)]
+        {
+            let [terminate, interrupt] = &mut self.signals;
+            tokio::select! {
+                _ = terminate.recv() => {}
+                _ = interrupt.recv() => {}
+            }
+        }
+        #[cfg(not(unix))]
+        if tokio::signal::ctrl_c().await.is_err() {
+            std::future::pending::<()>().await;
         }
     }
-    #[cfg(not(unix))]
-    tokio::signal::ctrl_c().await
+}
+
+impl Hangups {
+    pub(crate) fn listen() -> io::Result<Self> {
+        Ok(Self {
+            #[cfg(unix)]
+            signal: signal(SignalKind::hangup())?,
+        })
+    }
+
+    pub(crate) async fn next(&mut self) {
+        #[cfg(unix)]
+        if self.signal.recv().await.is_some() {
+            return;
+        }
+        std::future::pending::<()>().await;
+    }
+}
+
+/// Waits until somebody asks a command to end, or closes its terminal. A service outlives SIGHUP.
+pub(crate) async fn received() -> io::Result<()> {
+    let mut terminations = Terminations::listen()?;
+    if !ends_at_hangup() {
+        terminations.next().await;
+        return Ok(());
+    }
+    let mut hangups = Hangups::listen()?;
+    tokio::select! {
+        () = hangups.next() => {}
+        () = terminations.next() => {}
+    }
+    Ok(())
 }
 
 /// Returns `false` below `nohup`, where a handler would undo its protection, and on systems that do not tell.
-#[cfg(unix)]
 fn ends_at_hangup() -> bool {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let ignored = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));

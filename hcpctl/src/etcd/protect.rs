@@ -4,20 +4,19 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{Context as _, Result};
+use anyhow::Result;
 use hcp::etcd::backup::{ProblemReason, ProtectError, Protection, Protector, Schedule};
-use tokio::net::TcpListener;
 use tokio::sync::watch::Receiver;
 use tokio::time::{Instant, timeout};
-use tokio_util::sync::CancellationToken;
 
 use super::target::Place;
 use crate::cluster::Kube;
 use crate::endpoints::{Endpoints, in_flags};
 use crate::exit::Exit;
-use crate::output::{Output, log};
+use crate::output::Output;
 use crate::retention::Keep;
-use crate::signal;
+use crate::service::log::log;
+use crate::service::{self, Service};
 use crate::store::{Store, compare_settings, with_programs};
 use crate::time::duration;
 
@@ -63,39 +62,29 @@ pub(crate) struct Protect {
 impl Protect {
     pub(crate) async fn run(mut self, kube: &Kube, output: Output) -> Result<Exit> {
         output.only_text()?;
+        let service = Service::new()?;
         self.endpoints = self.endpoints.or_variables(self.place.is_stateful_set());
         let mut protector = Box::pin(self.protector(kube))
             .await?
+            .with_registry(service::registry())
             .with_schedule(self.every)
             .with_retention(self.retention.retention())
             .with_recording(self.period, self.keep)
             .with_drills(Some(self.drill_every).filter(|_| !self.no_drills));
         if let Some(address) = self.listen {
-            let listener = TcpListener::bind(address).await;
-            let listener =
-                listener.with_context(|| format!("cannot listen on {address}; change --listen"))?;
+            let listener = service::listen(address).await?;
             log(format!("metrics: http://{}/metrics", listener.local_addr()?));
             protector = protector.with_listener(listener);
         }
-        let (stop, states) = (CancellationToken::new(), protector.subscribe());
-        let stopping = async {
-            signal::received().await?;
-            stop.cancel();
-            std::future::pending().await
+        let states = protector.subscribe();
+        let protecting = Box::pin(protector.run(service.stop()));
+        let work = async {
+            tokio::select! {
+                ended = protecting => ended.map(|()| Exit::Done).map_err(explain),
+                failed = narrate(&self.name, states) => failed,
+            }
         };
-        let ended = tokio::select! {
-            ended = Box::pin(protector.run(stop.clone())) => ended,
-            failed = stopping => return failed,
-            failed = narrate(&self.name, states) => return failed,
-        };
-        match ended {
-            Ok(()) => Ok(Exit::Done),
-            Err(ProtectError::Discovery(error)) => Err(in_flags(error)),
-            Err(error @ ProtectError::NoDrills(_)) => Err(Exit::Usage.because(format!(
-                "{error}\n  hint: add --programs DIRECTORY, --identity-file FILE, or --no-drills"
-            ))),
-            Err(error) => Err(error.into()),
-        }
+        service.run(work, async || ()).await
     }
 
     async fn protector(&self, kube: &Kube) -> Result<Protector> {
@@ -113,6 +102,16 @@ impl Protect {
         let (endpoints, options) =
             self.endpoints.settings(&self.place.credentials).await?.ok_or_else(missing)?;
         Ok(Protector::new(open().await?, &self.name, endpoints, options))
+    }
+}
+
+fn explain(error: ProtectError) -> anyhow::Error {
+    match error {
+        ProtectError::Discovery(error) => in_flags(error),
+        ProtectError::NoDrills(_) => Exit::Usage.because(format!(
+            "{error}\n  hint: add --programs DIRECTORY, --identity-file FILE, or --no-drills"
+        )),
+        _ => error.into(),
     }
 }
 

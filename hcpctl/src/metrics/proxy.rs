@@ -5,18 +5,21 @@ use std::path::PathBuf;
 
 use anyhow::{Context as _, Result};
 use hcp_metrics::exposition::Format;
+use hcp_metrics::http::header::{CONTENT_TYPE, HeaderValue};
+use hcp_metrics::http::{Method, Response};
+use hcp_metrics::prometheus_client::encoding::text::encode;
+use hcp_metrics::prometheus_client::registry::Registry;
 use hcp_metrics::proxy::{
     Endpoint, ProxyConfig, ProxyMetrics, ProxyService, Target, TargetTls, serve,
 };
-use tokio::net::TcpListener;
-use tokio_util::sync::CancellationToken;
 
 use super::rules::{Labels, OneList};
 use crate::exit::Exit;
 use crate::output::{Output, note};
-use crate::signal;
+use crate::service::{self, Service};
 
 const COMPONENT: &str = "target";
+const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
 #[derive(clap::Args)]
 pub(crate) struct Proxy {
@@ -33,7 +36,7 @@ pub(crate) struct Proxy {
     /// The CA of a target with https
     #[arg(long, value_name = "FILE")]
     target_ca_file: Option<PathBuf>,
-    /// A bearer token for the target; it is read once
+    /// A bearer token for the target
     #[arg(long, value_name = "FILE")]
     target_token_file: Option<PathBuf>,
     #[command(flatten)]
@@ -43,6 +46,7 @@ pub(crate) struct Proxy {
 impl Proxy {
     pub(super) async fn run(self, output: Output) -> Result<Exit> {
         output.only_text()?;
+        let service = Service::new()?;
         let list = self.rules.read()?;
         if let Some(name) = list.ambiguous_label()? {
             return Err(Exit::Usage.because(format!(
@@ -72,17 +76,22 @@ impl Proxy {
         if self.labels.prometheus2 {
             endpoint = endpoint.with_fallback(Format::Text);
         }
-        let config = ProxyConfig::default().with_endpoint(COMPONENT, endpoint);
-        let service =
-            ProxyService::new(config.with_default_component(COMPONENT), ProxyMetrics::default())?;
-        let failed = || format!("cannot listen on {}; change --listen", self.listen);
-        let listener = TcpListener::bind(self.listen).await.with_context(failed)?;
+        let mut registry = service::registry();
+        let metrics =
+            ProxyMetrics::register(registry.sub_registry_with_prefix("hcp_metrics_proxy"));
+        let config = ProxyConfig::default()
+            .with_endpoint(COMPONENT, endpoint)
+            .with_default_component(COMPONENT)
+            .with_route(Method::GET, "/-/metrics", move |_| own_metrics(&registry));
+        let proxy = ProxyService::new(config, metrics)?;
+        let listener = service::listen(self.listen).await?;
         note(format!("filtered metrics: http://{}/metrics", listener.local_addr()?));
-        tokio::select! {
-            () = serve(listener, service, None, CancellationToken::new()) => {}
-            received = signal::received() => received?,
-        }
-        Ok(Exit::Done)
+        let serving = serve(listener, proxy.clone(), None, service.stop());
+        let work = async {
+            serving.await;
+            Ok(Exit::Done)
+        };
+        service.run(work, async || drop(proxy.reload_certificates(None))).await
     }
 
     fn target(&self) -> Result<Target> {
@@ -98,9 +107,16 @@ impl Proxy {
                     "warning: everybody who reaches --listen can read the target without its token",
                 );
             }
-            let token = std::fs::read_to_string(file).context("cannot read --target-token-file")?;
-            target = target.with_token(&token)?;
+            target = target.with_token_file(file).context("cannot use --target-token-file")?;
         }
         Ok(target)
     }
+}
+
+fn own_metrics(registry: &Registry) -> Response<String> {
+    let mut response = Response::new(String::new());
+    // Writing to a `String` cannot fail.
+    let _ = encode(response.body_mut(), registry);
+    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(OPEN_METRICS));
+    response
 }

@@ -34,7 +34,7 @@ pub(super) struct Process(pub(super) Child);
 
 pub(super) struct Protect {
     pub(super) process: Process,
-    port: u16,
+    pub(super) port: u16,
     log: PathBuf,
 }
 

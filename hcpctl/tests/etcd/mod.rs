@@ -8,6 +8,7 @@ mod months;
 mod plans;
 mod protector;
 mod restores;
+mod services;
 mod shared;
 mod stateful_set;
 

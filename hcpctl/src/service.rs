@@ -1,0 +1,88 @@
+//! The frame of `serve`, `etcd protect`, `backup record` and `metrics proxy`: their signals, their
+//! log, and the metrics of their process.
+//!
+//! The libraries read tokens, passwords and certificates again by themselves.
+
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+pub(crate) mod allocator;
+pub(crate) mod log;
+mod process;
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result};
+use tokio::net::TcpListener;
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
+
+pub(crate) use self::process::registry;
+use crate::exit::Exit;
+use crate::signal::{Hangups, Terminations};
+
+/// The time for running work after SIGTERM. By default, Kubernetes kills a pod after 30 seconds.
+const STOP_LIMIT: Duration = Duration::from_secs(25);
+
+/// A command that runs until somebody stops it.
+pub(crate) struct Service {
+    stop: CancellationToken,
+    hangups: Hangups,
+}
+
+impl Service {
+    /// From now on, SIGHUP does not end the process. Call this before any slow preparation.
+    pub(crate) fn new() -> Result<Self> {
+        // A failed restart for the allocator leaves SIGPIPE fatal. A handler stays for good.
+        #[cfg(unix)]
+        drop(tokio::signal::unix::signal(tokio::signal::unix::SignalKind::pipe())?);
+        Ok(Self { stop: CancellationToken::new(), hangups: Hangups::listen()? })
+    }
+
+    /// Returns the token that SIGTERM and Ctrl-C cancel.
+    pub(crate) fn stop(&self) -> CancellationToken {
+        self.stop.clone()
+    }
+
+    /// Runs `work`, which must end after the [stop](Self::stop). SIGHUP calls `reload`.
+    pub(crate) async fn run(
+        mut self,
+        work: impl Future<Output = Result<Exit>>,
+        mut reload: impl AsyncFnMut(),
+    ) -> Result<Exit> {
+        let mut terminations = Terminations::listen()?;
+        let reloading = async {
+            loop {
+                self.hangups.next().await;
+                tracing::info!(
+                    "SIGHUP: continuing with the present content of all credential files"
+                );
+                reload().await;
+            }
+        };
+        let stopping = async {
+            terminations.next().await;
+            tracing::info!("stopping; running work has up to {STOP_LIMIT:?} to end");
+            self.stop.cancel();
+            tokio::select! {
+                () = sleep(STOP_LIMIT) => {
+                    tracing::warn!("running work is abandoned, because it has not ended in time");
+                    Ok(Exit::Done)
+                }
+                () = terminations.next() => Err(Exit::Interrupted
+                    .because("interrupted; the next start resumes unfinished work")),
+            }
+        };
+        tokio::select! {
+            biased;
+            ended = stopping => ended,
+            never = reloading => never,
+            ended = Box::pin(work) => ended,
+        }
+    }
+}
+
+/// Binds the address of `--listen`.
+pub(crate) async fn listen(address: SocketAddr) -> Result<TcpListener> {
+    let listener = TcpListener::bind(address).await;
+    listener.with_context(|| format!("cannot listen on {address}; change --listen"))
+}
