@@ -30,6 +30,8 @@ enum Against {
     Nothing,
     /// etcd, from [`Tools::with_etcd`].
     Etcd,
+    /// etcd, and a release build of `hcpctl`.
+    EtcdAndHcpctl,
     /// etcd and Kubernetes, from [`Tools::everything`].
     Kubernetes,
     /// The same, and the operators in `HYPERSHIFT_ASSETS`.
@@ -46,7 +48,7 @@ pub(crate) const BENCHES: &[Bench] = &[
     Bench { name: "disaster", against: Against::Nodes },
     Bench { name: "fleet", against: Against::Nothing },
     Bench { name: "outage", against: Against::HyperShift },
-    Bench { name: "protect", against: Against::Etcd },
+    Bench { name: "protect", against: Against::EtcdAndHcpctl },
     Bench { name: "quorum", against: Against::Etcd },
     Bench { name: "relabel", against: Against::Peers },
     Bench { name: "rollout", against: Against::Nothing },
@@ -75,6 +77,12 @@ pub(crate) fn run(name: &str) -> Result<()> {
             program
         }
         Against::Etcd => program.with_assets(&tools.with_etcd()?),
+        Against::EtcdAndHcpctl => {
+            let assets = tools.with_etcd()?;
+            let build = Run::cargo(["build", "--release", "--package", "hcpctl"]);
+            build.with_assets(&assets).show("run the line above")?;
+            program.args(["--", "target/release/hcpctl"]).with_assets(&assets)
+        }
         Against::Nodes => {
             let provided = crate::nodes::obstacle().map_or_else(crate::nodes::provide, Err);
             provided.map_err(|why| Error::new(name, why, "see hcp-testkit/NODES.md"))?;

@@ -1,8 +1,11 @@
 //! The cost of protecting an idle etcd, and of pruning a large store.
 //!
-//! The protector runs in a child process, so that its memory is its own.
+//! The protector runs in a child process, so that its memory is its own. The argument is the path of
+//! `hcpctl`. With `memory` before it, only the memory of that program is measured.
 
 #![expect(clippy::print_stdout, reason = "the report is the output")]
+
+mod growth;
 
 use std::error::Error;
 use std::path::Path;
@@ -25,7 +28,8 @@ const SMALL: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../hcp-etcd/tests/data
 
 #[tokio::main]
 async fn main() -> Result<(), Failure> {
-    if let [_, store, endpoint, ca, certificate, key] = &env::args().collect::<Vec<_>>()[..] {
+    let arguments: Vec<_> = env::args().collect();
+    if let [_, store, endpoint, ca, certificate, key] = &arguments[..] {
         #[expect(clippy::disallowed_methods, reason = "this program is the host")]
         let _ = rustls::crypto::ring::default_provider().install_default();
         let options = ClientOptions::default().with_tls(Tls::from_files(ca, certificate, key)?);
@@ -33,6 +37,12 @@ async fn main() -> Result<(), Failure> {
         return Ok(Box::pin(protector.with_drills(None).run(CancellationToken::new())).await?);
     }
     let mut report = Report::new("protect");
+    let hcpctl = arguments[1..].last().ok_or("give the path of hcpctl as the last argument")?;
+    report.rows.extend(Box::pin(growth::measure(Path::new(hcpctl))).await?);
+    if arguments[1] == "memory" {
+        println!("{report}");
+        return Ok(());
+    }
     report.rows.extend(Box::pin(idle()).await?);
     let (few, many) = (Box::pin(prune(2_000)).await?, Box::pin(prune(20_000)).await?);
     report.rows.push(Row::at_most("pruning 20,000 backups", "s", many, "2,000 backups", few, 12.0));
@@ -54,13 +64,17 @@ async fn idle() -> Result<[Row; 2], Failure> {
         return Err("the protector has stored nothing".into());
     }
     let share = (processor_seconds(pid)? - before) / IDLE.as_secs_f64() * 100.0;
-    let status = fs::read_to_string(format!("/proc/{pid}/status"))?;
-    let peak = status.split_whitespace().skip_while(|word| *word != "VmHWM:").nth(1);
-    let megabytes = peak.ok_or("no VmHWM")?.parse::<f64>()? * 1024.0 / 1e6;
     Ok([
-        Row::within("protecting an idle etcd: peak memory", "MB", megabytes, 40.0),
+        Row::within("protecting an idle etcd: peak memory", "MB", megabytes(pid, "VmHWM:")?, 40.0),
         Row::within("protecting an idle etcd: processor", "% of a core", share, 1.0),
     ])
+}
+
+/// Returns a figure of the process' status, such as `VmRSS:`.
+fn megabytes(pid: u32, key: &str) -> Result<f64, Failure> {
+    let status = fs::read_to_string(format!("/proc/{pid}/status"))?;
+    let figure = status.split_whitespace().skip_while(|word| *word != key).nth(1);
+    Ok(figure.ok_or_else(|| format!("no {key}"))?.parse::<f64>()? * 1024.0 / 1e6)
 }
 
 /// Returns the median time in which one expired backup is found and deleted among so many.
