@@ -12,7 +12,7 @@ use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 
 use super::*;
 
-fn api(url: &str) -> PrometheusApi {
+pub(crate) fn api(url: &str) -> PrometheusApi {
     #[expect(clippy::disallowed_methods, reason = "the test is the host")]
     let _ = rustls::crypto::ring::default_provider().install_default();
     PrometheusApi::new(url).unwrap()

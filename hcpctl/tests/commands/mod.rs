@@ -2,7 +2,7 @@
 
 mod dump;
 mod events;
-mod gates;
+pub(crate) mod gates;
 mod metrics;
 mod samples;
 mod scale;

@@ -309,6 +309,20 @@ fn each_request_names_the_program() {
     }
 }
 
+#[tokio::test]
+async fn the_client_of_the_alert_gate_follows_its_token_file() {
+    let peer = Peer::start();
+    let file = tempfile::NamedTempFile::new().unwrap();
+    fs::write(&file, SECRETS[0]).unwrap();
+    let api = crate::commands::gates::api(&peer.url).with_token_file(&file).unwrap();
+    for (content, sent) in [(SECRETS[0], SECRETS[0]), (SECRETS[1], SECRETS[1]), ("", SECRETS[1])] {
+        fs::write(&file, content).unwrap();
+        api.rules().await.unwrap_err();
+        let head = peer.requests.try_recv().unwrap();
+        assert!(head.contains(sent) && head.contains("user-agent: hcp/"), "{head}");
+    }
+}
+
 impl Peer {
     /// Answers a request with the token and our user agent, and refuses all others.
     fn start() -> Self {

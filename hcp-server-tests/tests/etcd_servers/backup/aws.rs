@@ -111,6 +111,9 @@ async fn a_rotated_key_is_used_without_a_restart() {
     store.list(PROD).await.unwrap_err();
     user.write("credentials", "[default]\nGOOD");
     store.list(PROD).await.unwrap();
+    // The last good key stays in use while the file is incomplete.
+    user.write("credentials", "[default]\n");
+    store.list(PROD).await.unwrap();
 }
 
 #[tokio::test]
@@ -164,6 +167,16 @@ async fn a_private_authority_is_trusted_if_it_is_named() {
     user.check(&[("AWS_CA_BUNDLE", &config)], "name a file of PEM certificates").await;
     user.write("config", &format!("[default]\nGOODca_bundle = {ours}"));
     user.check(&[], "works").await;
+
+    // An open store follows its bundle, and keeps the last good one.
+    let bundle = user.write("bundle", "");
+    fs::copy(other, &bundle).unwrap();
+    let store = user.store(&[("AWS_CA_BUNDLE", &bundle)]).unwrap();
+    store.list(PROD).await.unwrap_err();
+    for content in [fs::read_to_string(ours).unwrap(), String::new()] {
+        fs::write(&bundle, content).unwrap();
+        store.list(PROD).await.unwrap();
+    }
 }
 
 #[tokio::test]
