@@ -6,6 +6,8 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use hcp_core::Reloading;
 use http::{HeaderValue, Uri};
 use rustls::pki_types::ServerName;
@@ -152,6 +154,9 @@ pub enum ConfigError {
     /// message does not name the path, which may be the secret by mistake.
     #[error("cannot read the file with the credentials for the target: {0}")]
     CredentialsFile(String),
+    /// The user or the password for a target cannot be used, for this reason.
+    #[error("the {0}")]
+    BasicAuth(&'static str),
 }
 
 impl ProxyConfig {
@@ -446,11 +451,43 @@ impl Target {
         self.with_authorization(Reloading::load("the token for the target", [file], load)?)
     }
 
+    /// Logs in with basic authentication, instead of a token. The file has the password, and the
+    /// target follows its changes. White space around the password is ignored, as in Prometheus.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the file cannot be read or is not one line, if the user has a colon, or
+    /// if the password would leave this machine without TLS.
+    pub fn with_basic_auth_file(
+        self,
+        user: &str,
+        file: impl AsRef<Path>,
+    ) -> Result<Self, ConfigError> {
+        if user.is_empty() || user.contains(':') {
+            return Err(ConfigError::BasicAuth(
+                "user for the target must be a name without a colon",
+            ));
+        }
+        if self.travels_as_clear_text() {
+            return Err(ConfigError::BasicAuth(
+                "password for the target would travel as clear text; use a URL with https",
+            ));
+        }
+        let user = user.to_owned();
+        let source = file.as_ref().to_owned();
+        let load = move || basic(&user, &read_credentials(&source)?);
+        self.with_authorization(Reloading::load("the password for the target", [file], load)?)
+    }
+
+    fn travels_as_clear_text(&self) -> bool {
+        !self.is_https() && !Dialer::default().is_local(self.host())
+    }
+
     fn with_authorization(
         mut self,
         value: Reloading<HeaderValue, ConfigError>,
     ) -> Result<Self, ConfigError> {
-        if !self.is_https() && !Dialer::default().is_local(self.host()) {
+        if self.travels_as_clear_text() {
             return Err(ConfigError::Token("would travel as clear text; use a URL with https"));
         }
         self.authorization = Some(value);
@@ -512,6 +549,19 @@ fn bearer(token: &str) -> Result<HeaderValue, ConfigError> {
     let mut value = value.ok_or(ConfigError::Token("must be one line of text"))?;
     value.set_sensitive(true);
     Ok(value)
+}
+
+fn basic(user: &str, password: &str) -> Result<HeaderValue, ConfigError> {
+    let password = password.trim();
+    let value =
+        HeaderValue::try_from(format!("Basic {}", STANDARD.encode(format!("{user}:{password}"))));
+    match value {
+        Ok(mut value) if password.lines().count() == 1 => {
+            value.set_sensitive(true);
+            Ok(value)
+        }
+        _ => Err(ConfigError::BasicAuth("password for the target must be one line of text")),
+    }
 }
 
 fn read_credentials(file: &Path) -> Result<String, ConfigError> {

@@ -57,7 +57,7 @@ pub enum ScrapeError {
     Malformed(#[source] ExpositionError),
     /// The response exceeds a limit.
     #[error(
-        "the response exceeds the limit {limit} of {allowed}; drop more samples with rules, or raise the limit"
+        "the response exceeds the limit {limit} of {allowed}; {}, or raise the limit", .limit.remedy()
     )]
     Limit {
         /// The limit.
@@ -115,6 +115,16 @@ impl ScrapeError {
             Self::Gzip(_) => ScrapeErrorKind::Gzip,
             Self::Malformed(_) | Self::Protobuf(_) => ScrapeErrorKind::Malformed,
             Self::Limit { limit, .. } => ScrapeErrorKind::Limit(*limit),
+        }
+    }
+
+    /// Returns the field of [`Limits`](super::Limits) that may have caused the error.
+    pub(super) fn limit_field(&self) -> Option<String> {
+        match self {
+            Self::Limit { limit, .. } => Some(limit.to_string()),
+            Self::Timeout { .. } => Some("timeout".to_owned()),
+            Self::Transport(error) if error.is_parse_too_large() => Some("header_bytes".to_owned()),
+            _ => None,
         }
     }
 

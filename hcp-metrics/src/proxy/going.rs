@@ -10,6 +10,7 @@ use crate::exposition::Counts;
 
 use super::config::Target;
 use super::error::ScrapeError;
+use super::limits::Limits;
 use super::many;
 use super::metrics::{self, ProxyMetrics};
 
@@ -20,20 +21,21 @@ pub(super) struct Going {
     component: String,
     /// The only target, if its response is streamed.
     target: Option<Target>,
+    flag_prefix: Option<&'static str>,
     pub(super) started: Instant,
     span: Span,
     outcome: &'static str,
 }
 
 impl Going {
-    /// Starts a scrape, or returns `None` if `allowed` scrapes are already running.
+    /// Starts a scrape, or returns `None` if too many scrapes are already running.
     pub(super) fn start(
         place: &Arc<AtomicUsize>,
-        allowed: usize,
+        limits: &Limits,
         metrics: &ProxyMetrics,
         component: &str,
     ) -> Option<Self> {
-        let more = |taken: usize| (taken < allowed).then_some(taken + 1);
+        let more = |taken: usize| (taken < limits.concurrent_scrapes).then_some(taken + 1);
         place.fetch_update(Ordering::Relaxed, Ordering::Relaxed, more).ok()?;
         metrics.in_flight.inc();
         Some(Self {
@@ -41,6 +43,7 @@ impl Going {
             metrics: metrics.clone(),
             component: component.to_owned(),
             target: None,
+            flag_prefix: limits.flag_prefix,
             started: Instant::now(),
             span: tracing::info_span!("scrape", component),
             outcome: "aborted",
@@ -69,7 +72,7 @@ impl Going {
     /// Counts a failure of the streamed target. The scrape fails as well.
     pub(super) fn target_failed(&mut self, error: &ScrapeError) {
         if let Some(target) = &self.target {
-            many::report(&self.metrics, &self.component, target, error);
+            many::report(&self.metrics, &self.component, target, error, self.flag_prefix);
         }
         self.outcome = "failed";
     }

@@ -33,6 +33,9 @@ pub struct Limits {
     pub connections: usize,
     /// The longest time for a TLS handshake, and for receiving the headers of a request. The default is 30 s.
     pub request_timeout: Duration,
+    /// The beginning of your flags for these limits. With `--limit-`, the message about `line_bytes`
+    /// names `--limit-line-bytes`. By default, messages name no flag.
+    pub flag_prefix: Option<&'static str>,
 }
 
 /// A limit that a response can exceed.
@@ -62,8 +65,25 @@ impl Default for Limits {
             concurrent_scrapes: 32,
             connections: 256,
             request_timeout: Duration::from_secs(30),
+            flag_prefix: None,
         }
     }
+}
+
+impl Limit {
+    /// Returns the advice beside raising the limit. Rules cannot shorten what the target sends.
+    pub(super) const fn remedy(self) -> &'static str {
+        match self {
+            Self::KeptBytes | Self::Samples => "drop more samples with rules",
+            Self::DecompressedBytes => "make the target send less",
+            Self::LineBytes => "make the target send shorter lines",
+        }
+    }
+}
+
+/// Returns the host's flag for a field of [`Limits`].
+pub(super) fn flag(prefix: Option<&str>, field: &str) -> Option<String> {
+    Some(format!("{}{}", prefix?, field.replace('_', "-")))
 }
 
 impl fmt::Display for Limit {

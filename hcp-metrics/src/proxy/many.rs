@@ -59,7 +59,7 @@ impl<'a> Round<'a> {
         let budget = Budget::new(self.ask.limits.kept_bytes);
         let (collected, failures) = self.collect_all(&budget).await;
         for (target, error) in &failures {
-            report(self.metrics, self.component, target, error);
+            report(self.metrics, self.component, target, error, self.ask.limits.flag_prefix);
         }
         // The target that has sent most is the likely cause of an error of the whole response.
         let largest =
@@ -72,6 +72,7 @@ impl<'a> Round<'a> {
                 self.component,
                 if has_too_many { fullest } else { largest },
                 error,
+                self.ask.limits.flag_prefix,
             );
         };
         self.put_together(collected, &budget, &failures).await.inspect_err(blame).ok()
@@ -215,9 +216,11 @@ pub(super) fn report(
     component: &str,
     target: &Target,
     error: &ScrapeError,
+    flag_prefix: Option<&str>,
 ) {
     metrics.failed(component, &target.name, error);
-    tracing::warn!(component, target = target.name.as_str(), %error, "scrape of a target failed");
+    let flag = error.limit_field().and_then(|field| super::limits::flag(flag_prefix, &field));
+    tracing::warn!(component, target = target.name.as_str(), %error, flag, "scrape of a target failed");
 }
 
 async fn collect<'a>(

@@ -26,6 +26,7 @@ use super::body::{ProxyBody, Source};
 use super::config::{ConfigError, Endpoint, ProxyConfig, Target};
 use super::deadline::Deadline;
 use super::going::Going;
+use super::limits::{Limits, flag};
 use super::many::Round;
 use super::metrics::ProxyMetrics;
 use super::parameters;
@@ -139,6 +140,16 @@ impl ProxyService {
         self.change(|config| config.changed(component, |endpoint| endpoint.set_targets(targets)))
     }
 
+    /// Replaces the targets, the rules and the options of a component at once. Running scrapes
+    /// continue with the old endpoint.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error, and keeps the old endpoint, if the component does not exist or a target is invalid.
+    pub fn set_endpoint(&self, component: &str, endpoint: Endpoint) -> Result<(), ConfigError> {
+        self.change(|config| config.changed(component, |old| *old = endpoint))
+    }
+
     pub(super) fn config(&self) -> Arc<ProxyConfig> {
         Arc::clone(&self.shared.config.lock().unwrap_or_else(PoisonError::into_inner))
     }
@@ -173,12 +184,12 @@ impl ProxyService {
         if let Some(answer) = routes::answer(&self, &config, &head) {
             return answer;
         }
-        let (metrics, allowed) = (&self.shared.metrics, config.limits.concurrent_scrapes);
+        let metrics = &self.shared.metrics;
         let warning = &self.shared.parameter_warning;
         let begun = Scrape::parse(&config, &head, warning).and_then(|scrape| {
             let component = scrape.component;
-            let going = Going::start(&self.shared.scrapes, allowed, metrics, component);
-            let going = going.ok_or_else(|| Refusal::too_many(allowed))?;
+            let going = Going::start(&self.shared.scrapes, &config.limits, metrics, component);
+            let going = going.ok_or_else(|| Refusal::too_many(&config.limits))?;
             Ok((scrape, going))
         });
         match begun {
@@ -280,9 +291,12 @@ impl Refusal {
         Self { header: Some((ALLOW, "GET")), ..refusal }
     }
 
-    fn too_many(allowed: usize) -> Self {
+    fn too_many(limits: &Limits) -> Self {
+        let allowed = limits.concurrent_scrapes;
+        let flag = flag(limits.flag_prefix, "concurrent_scrapes");
+        let limit = flag.as_deref().unwrap_or("the limit");
         let text = format!(
-            "too many scrapes at the same time (limit concurrent_scrapes: {allowed}); scrape less often, or raise the limit"
+            "too many scrapes at the same time (limit concurrent_scrapes: {allowed}); scrape less often, or raise {limit}"
         );
         let refusal = Self::new("concurrent_scrapes", StatusCode::SERVICE_UNAVAILABLE, text);
         Self { header: Some((RETRY_AFTER, "1")), ..refusal }

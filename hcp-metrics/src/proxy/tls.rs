@@ -4,15 +4,16 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use hcp_core::Reloading;
+use hcp_core::{Reloading, ServerVerifier};
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::PrivateKeyDer;
 use rustls::server::WebPkiClientVerifier;
-use rustls::{ClientConfig, RootCertStore, ServerConfig};
+use rustls::{ClientConfig, ServerConfig};
 
 use super::pem::{CA, CERTIFICATE, KEY, Pem, TlsError};
 
 /// The TLS settings for connections to targets: the CA of the targets and, if they need one, a client certificate.
+/// The CA may also be the target's own certificate: see [`ServerVerifier`].
 ///
 /// Each new connection uses the present files, or else the last good ones. Your program must install a crypto provider (`rustls::crypto::CryptoProvider::install_default`), unless you
 /// use [`Self::from_config`].
@@ -209,13 +210,14 @@ impl Side for ClientConfig {
     const SUBJECT: &'static str = "the certificates for the target";
 
     fn build(pems: &Pems, _: Option<ClientAuth>) -> Result<Self, TlsError> {
-        let roots =
-            pems.ca.as_ref().map(Pem::roots).transpose()?.unwrap_or_else(RootCertStore::empty);
-        let place = pems.ca.as_ref();
-        let builder = Self::builder_with_provider(provider()?)
-            .with_safe_default_protocol_versions()
-            .map_err(|source| unusable(place, source))?
-            .with_root_certificates(roots);
+        let Some(ca) = &pems.ca else {
+            return Err(unusable(None, rustls::Error::NoCertificatesPresented));
+        };
+        // This names a broken certificate with its remedy.
+        ca.roots()?;
+        let builder = ServerVerifier::new(ca.certificates()?, provider()?)
+            .and_then(ServerVerifier::into_builder)
+            .map_err(|source| ca.unusable(source))?;
         let mut config = match &pems.identity {
             None => builder.with_no_client_auth(),
             Some((certificate, key)) => builder

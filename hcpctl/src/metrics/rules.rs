@@ -65,6 +65,10 @@ impl Rules {
 }
 
 impl OneList {
+    pub(super) fn files(&self) -> &[PathBuf] {
+        &self.rules.filename
+    }
+
     pub(super) fn read(&self) -> Result<RuleList> {
         let files = self.target.give(self.rules.read(RuleFiles::find)?)?;
         let list = files.select(self.list.as_deref())?;

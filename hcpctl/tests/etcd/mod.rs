@@ -10,6 +10,7 @@ mod protector;
 mod restores;
 mod services;
 mod shared;
+mod sidecar;
 mod stateful_set;
 
 use hcp_testkit::EtcdCluster;
