@@ -86,8 +86,28 @@ jobs:
           name: ${{ matrix.runner }}
           path: target/dist
 
+  sbom:
+    if: github.event_name == 'push' && github.ref_type == 'tag'
+    needs: test
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: |
+          micromamba create --yes --prefix "$RUNNER_TEMP/tools" --channel conda-forge cargo-deny=0.19 syft=1
+          PATH="$RUNNER_TEMP/tools/bin:$PATH" .ci/sbom "$GITHUB_REF_NAME"
+      - uses: actions/upload-artifact@v4
+        with:
+          name: sbom
+          path: target/dist
+
   release:
-    needs: dist
+    needs: [dist, sbom]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
