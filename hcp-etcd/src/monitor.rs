@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::hash::{DefaultHasher, Hash, Hasher};
+use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -65,8 +66,11 @@ pub struct Monitor<A, C = NoControl> {
     config: MonitorConfig,
     board: Board,
     listener: Box<dyn Fn(&Plan) + Send + Sync>,
+    throttle: Option<Throttle>,
     acceptor: Acceptor,
 }
+
+type Throttle = Box<dyn Fn(Depth) -> Pin<Box<dyn Future<Output = ()> + Send>> + Send + Sync>;
 
 /// Tells a running [`Monitor`] that the cluster is right as it answers now; cheap to clone.
 #[derive(Debug, Clone, Default)]
@@ -101,6 +105,7 @@ enum Mode {
 struct Board {
     cluster: String,
     reports: watch::Sender<Option<Arc<Report>>>,
+    log_filter: Box<dyn Fn(&Diagnosis) -> bool + Send + Sync>,
     #[cfg(feature = "metrics")]
     metrics: Option<ClusterMetrics>,
 }
@@ -142,6 +147,7 @@ impl<A: ClusterApi, C: MemberControl> Monitor<A, C> {
         let board = Board {
             cluster: executor.topology().name().to_owned(),
             reports: watch::Sender::new(None),
+            log_filter: Box::new(|_| true),
             #[cfg(feature = "metrics")]
             metrics: None,
         };
@@ -151,6 +157,7 @@ impl<A: ClusterApi, C: MemberControl> Monitor<A, C> {
             config: MonitorConfig::default(),
             board,
             listener: Box::new(|_| ()),
+            throttle: None,
             acceptor: Acceptor::default(),
         }
     }
@@ -159,6 +166,29 @@ impl<A: ClusterApi, C: MemberControl> Monitor<A, C> {
     #[must_use]
     pub fn with_listener(mut self, listener: impl Fn(&Plan) + Send + Sync + 'static) -> Self {
         self.listener = Box::new(listener);
+        self
+    }
+
+    /// Waits for `throttle` before each probe of [`run`](Self::run), except between the steps of a
+    /// repair. No time limit runs meanwhile, so many monitors can share a rate limit. Default: no
+    /// wait.
+    #[must_use]
+    pub fn with_throttle<F>(mut self, throttle: impl Fn(Depth) -> F + Send + Sync + 'static) -> Self
+    where
+        F: Future<Output = ()> + Send + 'static,
+    {
+        self.throttle = Some(Box::new(move |depth| Box::pin(throttle(depth))));
+        self
+    }
+
+    /// Logs a change to an unhealthy state only if `filter` returns `true`. Use this to log a cause
+    /// that many clusters share once. Default: each change is logged.
+    #[must_use]
+    pub fn with_log_filter(
+        mut self,
+        filter: impl Fn(&Diagnosis) -> bool + Send + Sync + 'static,
+    ) -> Self {
+        self.board.log_filter = Box::new(filter);
         self
     }
 
@@ -216,14 +246,20 @@ impl<A: ClusterApi, C: MemberControl> Monitor<A, C> {
         let mut was_unverified = false;
         let mut window = crate::diagnosis::PerformanceWindow::default();
         let mut outlook = Outlook::default();
+        let mut recovers = false;
         loop {
-            let began = Instant::now();
             let is_due = compared.is_none_or(|at| at.elapsed() >= self.config.compare_every);
             let depth = match () {
                 () if !is_due => Depth::Status,
-                () if unproved || began >= whole => Depth::Everyone,
+                () if unproved || Instant::now() >= whole => Depth::Everyone,
                 () => Depth::Followers,
             };
+            if let Some(throttle) = self.throttle.as_ref().filter(|_| !recovers)
+                && stop.run_until_cancelled(throttle(depth)).await.is_none()
+            {
+                break;
+            }
+            let began = Instant::now();
             let turning = async {
                 let followed = Box::pin(self.follow()).await;
                 let mut turn = self.turn(depth).await;
@@ -257,7 +293,7 @@ impl<A: ClusterApi, C: MemberControl> Monitor<A, C> {
                 && members.iter().any(|member| member.history.copied);
             // During a recovery the executor sets the pace.
             let may_act = self.mode == Mode::Recovering && self.executor.hands_off().is_none();
-            let recovers = may_act && turn.goes_on();
+            recovers = may_act && turn.goes_on();
             let took = began.elapsed();
             let pause = if recovers {
                 self.executor.pause(&turn)
@@ -349,7 +385,10 @@ impl Board {
 
     fn show(&self, report: Report, took: Duration) {
         let before = self.reports.borrow().as_ref().map(|r| r.diagnosis.cluster);
-        if before != Some(report.diagnosis.cluster) {
+        let state = report.diagnosis.cluster;
+        if before != Some(state)
+            && (state == ClusterState::Healthy || (self.log_filter)(&report.diagnosis))
+        {
             info_span!("etcd", hosted_cluster = self.cluster)
                 .in_scope(|| log_change(before, &report.diagnosis, &report.plan));
         }

@@ -86,12 +86,14 @@ pub struct Controller {
     machines: Box<dyn AnyProvider>,
     leadership: Leadership,
     listener: Listener,
+    log_filter: LogFilter,
     evictions: Evictions,
     /// Pools share the limits on drains, so they take turns, in the order in which they have asked.
     turns: Mutex<()>,
 }
 
 type Listener = Box<dyn Fn(&str, Option<String>) + Send + Sync>;
+type LogFilter = Box<dyn Fn(&(dyn Error + 'static)) -> bool + Send + Sync>;
 
 impl Controller {
     /// A controller for the `HostedCluster` with this namespace and name. `management` talks to the cluster that has this object, and
@@ -116,6 +118,7 @@ impl Controller {
             machines,
             leadership,
             listener,
+            log_filter: Box::new(|_| true),
             evictions,
             turns,
         }
@@ -129,6 +132,17 @@ impl Controller {
         listener: impl Fn(&str, Option<String>) + Send + Sync + 'static,
     ) -> Self {
         self.listener = Box::new(listener);
+        self
+    }
+
+    /// Logs a failed pass only if `filter` returns `true` for its error. Use this to log a
+    /// cause that many clusters share once. Default: each failure is logged.
+    #[must_use]
+    pub fn with_log_filter(
+        mut self,
+        filter: impl Fn(&(dyn Error + 'static)) -> bool + Send + Sync + 'static,
+    ) -> Self {
+        self.log_filter = Box::new(filter);
         self
     }
 
@@ -210,8 +224,10 @@ impl Controller {
                         if let RuntimeError::ReconcilerFailed(error, pool) = &error {
                             (controller.listener)(&pool.name, Some(status::describe(error)));
                         }
-                        let error: &dyn Error = &error;
-                        tracing::warn!(hosted_cluster = controller.cluster, error);
+                        let error: &(dyn Error + 'static) = &error;
+                        if (controller.log_filter)(error) {
+                            tracing::warn!(hosted_cluster = controller.cluster, error);
+                        }
                     }
                 }
                 ready(())

@@ -51,6 +51,7 @@ const LOOK: Duration = Duration::from_secs(60 * 60);
 /// The time limit for making an attachment. The snapshot waits meanwhile.
 const ATTACHMENT_TIMEOUT: Duration = Duration::from_secs(5 * 60);
 
+pub(super) type LogFilter = Box<dyn Fn(&(dyn Error + 'static)) -> bool + Send + Sync>;
 type BoxError = Box<dyn Error + Send + Sync>;
 type Attach = Box<dyn Fn() -> BoxFuture<'static, Result<Attachment, BoxError>> + Send + Sync>;
 
@@ -87,6 +88,7 @@ pub struct Backups {
     permits: Arc<Semaphore>,
     on_deletion: Box<dyn Fn(&Backup) + Send + Sync>,
     graceful_stop: Option<(CancellationToken, Underway)>,
+    log_filter: LogFilter,
     replica: Claimant,
     claim: Option<Path>,
     /// A revision that etcd had reached at this time. A later backup with a lower one is of another etcd.
@@ -119,6 +121,7 @@ impl Backups {
             is_counted: false,
             permits: Arc::new(Semaphore::new(1)),
             on_deletion: Box::new(|_| ()),
+            log_filter: Box::new(|_| true),
             reached: None,
             unpruned: None,
             newest: watch::Sender::new(None),
@@ -220,6 +223,17 @@ impl Backups {
         listener: impl Fn(&Backup) + Send + Sync + 'static,
     ) -> Self {
         self.on_deletion = Box::new(listener);
+        self
+    }
+
+    /// Logs a failed attempt only if `filter` returns `true` for its error. Use this to log a
+    /// cause that many clusters share once. Default: each failure is logged.
+    #[must_use]
+    pub fn with_log_filter(
+        mut self,
+        filter: impl Fn(&(dyn Error + 'static)) -> bool + Send + Sync + 'static,
+    ) -> Self {
+        self.log_filter = Box::new(filter);
         self
     }
 
@@ -350,7 +364,9 @@ impl Backups {
 
     fn report(&self, error: BackupError, work: &str) -> Arc<BackupError> {
         let hosted_cluster = self.client.topology().name();
-        warn!(hosted_cluster, error = &error as &dyn Error, "{work} has failed; trying again");
+        if (self.log_filter)(&error) {
+            warn!(hosted_cluster, error = &error as &dyn Error, "{work} has failed; trying again");
+        }
         #[cfg(feature = "metrics")]
         self.metrics.iter().for_each(OfCluster::failed);
         Arc::new(error)

@@ -29,6 +29,7 @@ use crate::backup::tasks::allowance::Allowance;
 use crate::backup::tasks::endurance::Endurance;
 #[cfg(feature = "metrics")]
 use crate::backup::tasks::metrics::TimeMetric;
+use crate::backup::tasks::scheduler::LogFilter;
 use crate::backup::tasks::underway::Underway;
 use crate::backup::{BackupError, BackupStore};
 use crate::grpc::Client;
@@ -69,6 +70,7 @@ pub struct Recorder {
     renews_base: bool,
     /// `None` if a stop does not wait for a backup.
     underway: Option<Underway>,
+    log_filter: LogFilter,
     state: watch::Sender<Recording>,
     #[cfg(feature = "metrics")]
     metric: Option<TimeMetric>,
@@ -138,6 +140,7 @@ impl Recorder {
             keep: Duration::from_secs(24 * 60 * 60),
             renews_base: false,
             underway: None,
+            log_filter: Box::new(|_| true),
             state: watch::Sender::default(),
             #[cfg(feature = "metrics")]
             metric: None,
@@ -179,6 +182,17 @@ impl Recorder {
     #[must_use]
     pub fn finishing_backups(mut self) -> Self {
         self.underway = Some(Underway::default());
+        self
+    }
+
+    /// Logs a suspended recording only if `filter` returns `true` for its error. Use this to log a
+    /// cause that many clusters share once. Default: each failure is logged.
+    #[must_use]
+    pub fn with_log_filter(
+        mut self,
+        filter: impl Fn(&(dyn Error + 'static)) -> bool + Send + Sync + 'static,
+    ) -> Self {
+        self.log_filter = Box::new(filter);
         self
     }
 
@@ -412,11 +426,13 @@ impl Recorder {
             return error;
         }
         self.memory().next_notice = Some(Instant::now() + self.period * PERIODS);
-        warn!(
-            hosted_cluster = self.label,
-            error = &*error as &dyn Error,
-            "the recording is suspended, and will be retried"
-        );
+        if (self.log_filter)(&*error) {
+            warn!(
+                hosted_cluster = self.label,
+                error = &*error as &dyn Error,
+                "the recording is suspended, and will be retried"
+            );
+        }
         if matches!(*error, BackupError::Store { .. } | BackupError::File { .. })
             && let Ok(coverage) = self.store.coverage(&self.cluster).await
         {
