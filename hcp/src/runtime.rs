@@ -21,6 +21,10 @@
 //!
 //! The address serves a status page at `/`, its data at `/status.json`, and `/metrics`, `/livez` and `/readyz`. It has no
 //! authentication. Alert on the metric `hcp_problems`, which counts the problems of each cluster by their [`Reason`].
+//! [`Config::metrics`] adds an address without the page.
+//!
+//! The runtime sends at most 100 requests a second to the API server; see
+//! [`Config::requests_per_second`].
 //!
 //! The process must list and watch `hostedclusters` and `nodepools`, list `deployments` and `events`, and create `events` for its
 //! actions. It should list and watch `pods`, and list `nodes`; without that, the status names them as not checked.
@@ -35,10 +39,14 @@ mod cluster;
 mod config;
 pub(crate) mod files;
 mod http;
+mod limit;
 mod query;
 mod read;
 mod status;
 mod tasks;
+#[cfg(test)]
+#[path = "runtime/tests/log.rs"]
+mod test_log;
 
 use std::fmt;
 use std::path::PathBuf;
@@ -62,13 +70,16 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use self::http::admin;
+use self::http::listener::MetricsListener;
 use self::http::metrics::StatusMetrics;
 use self::http::routes::{Live, Routes};
+use self::limit::{Priority, RequestLimit};
 use self::read::details::Inspection;
 use self::status::command::KnownStore;
 use self::status::problem::Scope;
 use self::tasks::actions::Recorder;
 use self::tasks::board::Board;
+use self::tasks::cause_log::CauseLog;
 use self::tasks::context::{BACKUPS, Context, PROBES, STARTS, SURVEYS};
 use self::tasks::duties::Roster;
 use self::tasks::proxy::FleetProxy;
@@ -77,8 +88,8 @@ use self::tasks::watch::{REQUEST_TIMEOUT, heartbeat, watch};
 use self::tasks::{surroundings, volumes};
 
 pub use self::config::{
-    BackupRule, Config, ConfigError, EtcdConfig, InsideConfig, MetricsProxyConfig, PoolRule,
-    RepairRule, StandbyConfig, StoreConfig,
+    BackupRule, Config, ConfigError, EtcdConfig, InsideConfig, MetricsConfig, MetricsProxyConfig,
+    PoolRule, RepairRule, StandbyConfig, StoreConfig,
 };
 pub use self::files::{DumpFiles, DumpFilesError};
 pub use self::query::{StatusError, StatusQuery};
@@ -106,6 +117,7 @@ pub struct Runtime {
     tasks: Vec<(Scope, Work)>,
     registry: Registry,
     root_registry: Registry,
+    metrics_listener: Option<MetricsListener>,
     proxy: Option<FleetProxy>,
     /// Registered by the first proxy.
     proxy_metrics: Option<ProxyMetrics>,
@@ -127,6 +139,7 @@ impl Runtime {
             tasks: Vec::new(),
             registry: Registry::with_prefix("hcp"),
             root_registry: Registry::default(),
+            metrics_listener: None,
             proxy: None,
             proxy_metrics: None,
         }
@@ -139,6 +152,7 @@ impl Runtime {
     pub fn from_config(client: Client, config: &Config) -> Result<Self, ConfigError> {
         let mut runtime =
             Self { store: config.open()?, config: config.clone(), ..Self::new(client) };
+        runtime.metrics_listener = config.metrics.as_ref().map(MetricsListener::open);
         if let Some(proxy) = &config.metrics_proxy {
             runtime.proxy = Some(FleetProxy::open(proxy, runtime.proxy_metrics())?);
         }
@@ -204,6 +218,13 @@ impl Runtime {
         self
     }
 
+    /// Sets [`Config::requests_per_second`]. A lower number than 10 counts as 10.
+    #[must_use]
+    pub const fn with_request_limit(mut self, requests_per_second: u32) -> Self {
+        self.config.requests_per_second = requests_per_second;
+        self
+    }
+
     /// Runs a task of your own. A task that ends before its token is cancelled is started again.
     #[must_use]
     pub fn with_task<F, E>(
@@ -249,12 +270,16 @@ impl Runtime {
             tasks: mut own_tasks,
             mut registry,
             mut root_registry,
+            metrics_listener,
             proxy,
             ..
         } = self;
         config.node_pools.extend(rolls_all_pools.then(PoolRule::default));
         // A task that waits for ever would look healthy.
-        let client = with_time_limit(&client, REQUEST_TIMEOUT);
+        let server = with_time_limit(&client, REQUEST_TIMEOUT);
+        let limit = RequestLimit::new(config.requests_per_second, &mut registry);
+        let client = limit.client(&server, Priority::Normal);
+        let urgent_client = limit.client(&server, Priority::Urgent);
         let ((clusters, cluster_writer), (pools, pool_writer)) =
             (reflector::store(), reflector::store());
         let known_store = config.store.clone().map_or(KnownStore::Unknown, KnownStore::OfWriter);
@@ -267,7 +292,10 @@ impl Runtime {
         let registry = root_registry;
 
         let mut tasks = JoinSet::new();
-        let (recorder, writing) = Recorder::new(client.clone(), Arc::clone(&board));
+        let cause_log = Arc::<CauseLog>::default();
+        tasks.spawn(Arc::clone(&cause_log).run(stop.clone()));
+        let (recorder, writing) =
+            Recorder::new(client.clone(), Arc::clone(&board), Arc::clone(&cause_log));
         tasks.spawn(writing);
         let keeper = config
             .etcd
@@ -280,30 +308,32 @@ impl Runtime {
         if let (Some(standby), Some(store)) = (&config.standby, &store) {
             own_tasks.push(tasks::standby::task(&client, store, standby, &board));
         }
-        for (scope, work) in
-            own_tasks.into_iter().chain(keeper).chain(fleet_tasks(&client, &board, &metrics))
-        {
-            tasks.spawn(supervise(Arc::clone(&board), Owner::Process, scope, stop.clone(), work));
-        }
+        own_tasks.extend(fleet_tasks(&client, &urgent_client, &board, &metrics));
         let inspection = Inspection {
-            client: client.clone(),
+            client: urgent_client.clone(),
             store: store.clone(),
             access: config.etcd.access,
             tries_address: config.try_addresses,
             reads_user_view: false,
             step: PAGE_STEP,
         };
-        let routes =
-            Routes::Live(Box::new(Live { board: Arc::clone(&board), registry, inspection }));
-        tasks.spawn(admin::serve(admin, Arc::new(routes), stop.clone()));
+        let live = Live { board: Arc::clone(&board), registry, inspection };
+        let routes = Arc::new(Routes::Live(Box::new(live)));
+        own_tasks.extend(metrics_listener.map(|listener| listener.task(Arc::clone(&routes))));
+        for (scope, work) in own_tasks.into_iter().chain(keeper) {
+            tasks.spawn(supervise(Arc::clone(&board), Owner::Process, scope, stop.clone(), work));
+        }
+        tasks.spawn(admin::serve(admin, routes, stop.clone()));
 
+        // Readiness waits for these two lists.
         let mut cluster_events =
-            watch(client.clone(), cluster_writer, Arc::clone(&board), Scope::ClusterWatch);
+            watch(urgent_client.clone(), cluster_writer, Arc::clone(&board), Scope::ClusterWatch);
         let mut pool_events =
-            watch(client.clone(), pool_writer, Arc::clone(&board), Scope::PoolWatch);
+            watch(urgent_client.clone(), pool_writer, Arc::clone(&board), Scope::PoolWatch);
         let context = Context {
             replacements: Arc::new(Semaphore::new(config.etcd.parallel_replacements.into())),
             starts: Semaphore::new(STARTS),
+            repair_starts: Semaphore::new(STARTS),
             probes: Semaphore::new(PROBES),
             surveys: Semaphore::new(SURVEYS),
             backups: Arc::new(Semaphore::new(BACKUPS)),
@@ -311,6 +341,10 @@ impl Runtime {
             repairers: Mutex::default(),
             board: Arc::clone(&board),
             client,
+            urgent_client,
+            pool_client: limit.client(&server, Priority::NodePool),
+            limit,
+            cause_log,
             config,
             store,
             metrics,
@@ -332,7 +366,12 @@ impl Runtime {
 }
 
 /// Returns the tasks that read what all clusters share, and find out if their objects can be trusted.
-fn fleet_tasks(client: &Client, board: &Arc<Board>, metrics: &EtcdMetrics) -> [(Scope, Work); 7] {
+fn fleet_tasks(
+    client: &Client,
+    urgent_client: &Client,
+    board: &Arc<Board>,
+    metrics: &EtcdMetrics,
+) -> [(Scope, Work); 7] {
     fn task<F: Future<Output = Result<(), Error>> + Send + 'static>(
         client: &Client,
         board: &Arc<Board>,
@@ -349,7 +388,7 @@ fn fleet_tasks(client: &Client, board: &Arc<Board>, metrics: &EtcdMetrics) -> [(
     let asking = move |client, board| heartbeat(client, board, metrics.clone());
     let named = |name: &str| Scope::Task(name.to_owned());
     [
-        (named("heartbeat"), task(client, board, asking)),
+        (named("heartbeat"), task(urgent_client, board, asking)),
         (read::operators::scope(), task(client, board, surroundings::follow_operators)),
         (named("nodes"), task(client, board, surroundings::follow_nodes)),
         (named("certificates"), task(client, board, surroundings::follow_own_certificates)),

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context as _, Result};
 use hcp::core::jiff::Timestamp;
-use hcp::runtime::{Config, DumpFiles, Runtime};
+use hcp::runtime::{Config, DumpFiles, MetricsConfig, Runtime};
 use tokio::net::TcpListener;
 
 use crate::cluster::Kube;
@@ -21,6 +21,9 @@ pub(crate) struct Serve {
     /// The address of the status page and the metrics [default: `listen` of the configuration, or 127.0.0.1:8080]
     #[arg(long, value_name = "ADDRESS", value_parser = crate::address::address)]
     listen: Option<SocketAddr>,
+    /// Also serve the metrics and probes on this port, without the status page [default: `metrics.listen` of the configuration]
+    #[arg(long, value_name = "PORT", conflicts_with = "file")]
+    metrics_port: Option<u16>,
     /// Show a dump or a must-gather, as `status -f` does, and connect to nothing
     #[arg(long, short = 'f', value_name = "PATH")]
     file: Vec<PathBuf>,
@@ -40,6 +43,10 @@ impl Serve {
         }
         let mut config = self.config.map(Config::read).transpose()?.unwrap_or_default();
         config.listen = self.listen.unwrap_or(config.listen);
+        if let Some(port) = self.metrics_port {
+            let metrics = config.metrics.get_or_insert_with(|| MetricsConfig::new(config.listen));
+            metrics.listen.set_port(port);
+        }
         if !self.file.is_empty() {
             let files = DumpFiles::read_all(&self.file, self.at)?;
             return show(files, listen(&config).await?, service).await;

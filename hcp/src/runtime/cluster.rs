@@ -5,6 +5,7 @@ use hcp_core::control_plane_namespace;
 use kube::{Resource, ResourceExt as _};
 
 /// A hosted cluster, as its tasks need it.
+#[derive(Clone)]
 pub(crate) struct Cluster {
     /// The namespace and the name, such as `clusters/prod`.
     pub(crate) id: String,

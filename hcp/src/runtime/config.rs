@@ -2,6 +2,7 @@
 
 mod duration;
 mod inside;
+mod metrics;
 mod proxy;
 mod rules;
 mod standby;
@@ -19,10 +20,12 @@ use hcp_etcd::kube::Access;
 use serde::Deserialize;
 
 pub use self::inside::InsideConfig;
+pub use self::metrics::MetricsConfig;
 pub use self::proxy::MetricsProxyConfig;
 pub use self::rules::{BackupRule, PoolRule, RepairRule};
 pub use self::standby::StandbyConfig;
 pub use self::store::StoreConfig;
+use super::limit::LOWEST_LIMIT;
 
 /// The settings of a runtime. The default watches all clusters and their etcd, and changes nothing.
 ///
@@ -43,6 +46,11 @@ pub use self::store::StoreConfig;
 pub struct Config {
     /// The address of the status page and the metrics. The host binds it. Default: `127.0.0.1:8080`.
     pub listen: SocketAddr,
+    /// A second address, with only the metrics and the probes. Default: none.
+    pub metrics: Option<MetricsConfig>,
+    /// The limit for requests to the API server, at least 10. Leases do not count, and repairs do
+    /// not wait behind other work. Default: 100.
+    pub requests_per_second: u32,
     /// The directory for the snapshots that are taken before a member is replaced. Repairs need it.
     pub directory: Option<PathBuf>,
     /// The settings for the etcd of all clusters.
@@ -120,6 +128,8 @@ impl Default for Config {
     fn default() -> Self {
         Self {
             listen: (Ipv4Addr::LOCALHOST, 8080).into(),
+            metrics: None,
+            requests_per_second: 100,
             directory: None,
             etcd: EtcdConfig::default(),
             store: None,
@@ -221,6 +231,10 @@ impl Config {
                 "no member could be replaced; set at least 1",
             );
         }
+        if self.requests_per_second < LOWEST_LIMIT {
+            return refuse("requests_per_second", "one probe needs more; set at least 10");
+        }
+        self.check_metrics()?;
         self.metrics_proxy.iter().try_for_each(MetricsProxyConfig::check)?;
         Ok(self.store.as_ref().map(StoreConfig::open).transpose()?)
     }

@@ -5,6 +5,7 @@
 
 pub(crate) mod actions;
 pub(crate) mod board;
+pub(crate) mod cause_log;
 pub(crate) mod context;
 mod drains;
 pub(crate) mod duties;

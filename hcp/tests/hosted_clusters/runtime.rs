@@ -8,6 +8,7 @@ mod good_conditions;
 mod http;
 mod incidents;
 mod journey;
+mod listener;
 mod neighbours;
 mod overload;
 mod private_cluster;

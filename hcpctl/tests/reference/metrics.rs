@@ -6,8 +6,9 @@ use regex::Regex;
 use super::{assert_current, row, source};
 
 /// The heading, the prefix and the source file of each group.
-const SECTIONS: [(&str, &str, &str); 4] = [
+const SECTIONS: [(&str, &str, &str); 5] = [
     ("Status", "hcp", "hcp/src/runtime/http/metrics.rs"),
+    ("Requests to the API server", "hcp", "hcp/src/runtime/limit/metrics.rs"),
     ("etcd", "hcp_etcd", "hcp-etcd/src/metrics.rs"),
     ("Backups", "hcp_etcd", "hcp-etcd/src/backup/tasks/metrics.rs"),
     ("Metrics proxy", "hcp_metrics_proxy", "hcp-metrics/src/proxy/metrics.rs"),

@@ -13,7 +13,7 @@ use crate::runtime::status::FleetStatus;
 use crate::runtime::tasks::board::Board;
 
 const HTML: &str = "text/html; charset=utf-8";
-const TEXT: &str = "text/plain";
+pub(super) const TEXT: &str = "text/plain";
 const METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 /// The page loads nothing from other addresses, and runs no script that an object could bring.
 const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src data:; form-action 'self'; base-uri 'none'";
@@ -128,7 +128,11 @@ fn failed(error: &dyn std::error::Error) -> Response<String> {
     response(StatusCode::INTERNAL_SERVER_ERROR, TEXT, error.to_string())
 }
 
-fn response(status: StatusCode, kind: &str, body: impl Into<String>) -> Response<String> {
+pub(super) fn response(
+    status: StatusCode,
+    kind: &str,
+    body: impl Into<String>,
+) -> Response<String> {
     let head = Response::builder()
         .status(status)
         .header("content-type", kind)

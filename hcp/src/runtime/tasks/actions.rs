@@ -1,5 +1,8 @@
 //! Records each action in the log, on the page, and as a Kubernetes Event of the `HostedCluster`.
 
+#[cfg(test)]
+mod tests;
+
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::sync::Arc;
 
@@ -17,6 +20,7 @@ use tokio::sync::mpsc::{Receiver, Sender, channel};
 use tracing::{info, warn};
 
 use super::board::Board;
+use super::cause_log::CauseLog;
 use crate::causes::causes;
 use crate::dump::redact;
 use crate::events::COMPONENT;
@@ -26,18 +30,33 @@ use crate::runtime::status::{ActionStatus, RECENT_ACTIONS};
 
 /// The number of Events that may wait for the API server. No action waits for its Event.
 const QUEUE: usize = 10_000;
+/// The only action that all replicas record, whichever replica has acted.
+const BACKUP_TAKEN: &str = "BackupTaken";
+const UNWRITTEN: &str = "an Event could not be written";
 
 #[derive(Clone)]
 pub(crate) struct Recorder {
     board: Arc<Board>,
-    events: Sender<Event>,
+    events: Sender<QueuedEvent>,
+}
+
+struct QueuedEvent {
+    event: Event,
+    /// The cluster of the Event. A volume may have none.
+    cluster: Option<Cluster>,
+    /// `true` if the action is logged only if no other replica has written its Event.
+    awaits_log: bool,
 }
 
 impl Recorder {
     /// Also returns the future that writes the Events. It ends after the last recorder is dropped.
-    pub(crate) fn new(client: Client, board: Arc<Board>) -> (Self, impl Future<Output = ()>) {
+    pub(crate) fn new(
+        client: Client,
+        board: Arc<Board>,
+        log: Arc<CauseLog>,
+    ) -> (Self, impl Future<Output = ()>) {
         let (events, queue) = channel(QUEUE);
-        (Self { board, events }, write(client, queue))
+        (Self { board, events }, write(client, queue, log))
     }
 
     pub(crate) fn record(&self, cluster: &Cluster, reason: &str, message: &str) {
@@ -64,7 +83,7 @@ impl Recorder {
             size(backup.size),
             contents(backup)
         );
-        self.record_at(backup.time, cluster, "BackupTaken", &message);
+        self.record_at(backup.time, cluster, BACKUP_TAKEN, &message);
     }
 
     pub(crate) fn deletion(&self, cluster: &Cluster, backup: &Backup) {
@@ -82,7 +101,8 @@ impl Recorder {
             ..ObjectReference::default()
         };
         let (reason, message) = (reason.to_owned(), message.to_owned());
-        self.send(event(volume, &ActionStatus { time: SystemClock.now(), reason, message }));
+        let event = event(volume, &ActionStatus { time: SystemClock.now(), reason, message });
+        self.send(QueuedEvent { event, cluster: None, awaits_log: false });
     }
 
     /// Records an action, unless it is among the recent ones with the same time.
@@ -102,27 +122,44 @@ impl Recorder {
         if self.board.note(&cluster.id, |notes| notes.actions.contains(&action)) {
             return;
         }
-        info!(
-            hosted_cluster = cluster.control_plane,
-            cluster = cluster.id,
-            action = reason,
-            "{}",
-            action.message
-        );
-        self.send(event(reference(cluster), &action));
+        let queued = QueuedEvent {
+            event: event(reference(cluster), &action),
+            cluster: Some(cluster.clone()),
+            awaits_log: reason == BACKUP_TAKEN,
+        };
+        if !queued.awaits_log {
+            queued.log_action();
+        }
+        self.send(queued);
         self.board.note(&cluster.id, |notes| {
             notes.actions.truncate(RECENT_ACTIONS - 1);
             notes.actions.push_front(action);
         });
     }
 
-    fn send(&self, event: Event) {
-        if let Err(refused) = self.events.try_send(event) {
-            warn!(
-                event = refused.into_inner().name_any(),
-                "too many Events are queued; this Event is dropped"
-            );
+    fn send(&self, queued: QueuedEvent) {
+        let Err(refused) = self.events.try_send(queued) else { return };
+        let dropped = refused.into_inner();
+        if dropped.awaits_log {
+            dropped.log_action();
         }
+        warn!(
+            event = dropped.event.name_any(),
+            "too many Events are queued; this Event is dropped"
+        );
+    }
+}
+
+impl QueuedEvent {
+    fn log_action(&self) {
+        let Some(cluster) = &self.cluster else { return };
+        info!(
+            hosted_cluster = cluster.control_plane,
+            cluster = cluster.id,
+            action = self.event.reason.as_deref(),
+            "{}",
+            self.event.message.as_deref().unwrap_or_default()
+        );
     }
 }
 
@@ -157,20 +194,23 @@ fn event(object: ObjectReference, ActionStatus { time, reason, message }: &Actio
     }
 }
 
-async fn write(client: Client, mut queue: Receiver<Event>) {
-    while let Some(event) = queue.recv().await {
+async fn write(client: Client, mut queue: Receiver<QueuedEvent>, log: Arc<CauseLog>) {
+    while let Some(queued) = queue.recv().await {
+        let event = &queued.event;
         let events =
             Api::<Event>::namespaced(client.clone(), &event.namespace().unwrap_or_default());
-        match events.create(&PostParams::default(), &event).await {
-            Err(kube::Error::Api(status)) if status.code == 409 => {}
-            Err(error) => {
-                warn!(
-                    event = event.name_any(),
-                    error = causes(&error),
-                    "an Event could not be written"
-                );
-            }
-            Ok(_) => {}
+        let written = events.create(&PostParams::default(), event).await;
+        // Another replica has written this Event, and has logged the action.
+        if matches!(&written, Err(kube::Error::Api(status)) if status.code == 409) {
+            continue;
+        }
+        if queued.awaits_log {
+            queued.log_action();
+        }
+        let Err(error) = written else { continue };
+        let error = causes(&error);
+        if queued.cluster.as_ref().is_none_or(|cluster| log.admits(cluster, UNWRITTEN, &error)) {
+            warn!(event = event.name_any(), error, "{UNWRITTEN}");
         }
     }
 }

@@ -12,7 +12,9 @@ use tokio::time::Instant;
 
 use super::actions::Recorder;
 use super::board::Board;
+use super::cause_log::CauseLog;
 use crate::runtime::config::Config;
+use crate::runtime::limit::RequestLimit;
 
 /// The time after which the settings of the HyperShift operator are read again.
 pub(crate) const REPAIRER_MAX_AGE: Duration = Duration::from_secs(10 * 60);
@@ -29,6 +31,11 @@ pub(crate) const BACKUPS: usize = 16;
 
 pub(crate) struct Context {
     pub(crate) client: Client,
+    /// The client for repairs, whose requests never wait.
+    pub(crate) urgent_client: Client,
+    pub(crate) pool_client: Client,
+    pub(crate) limit: Arc<RequestLimit>,
+    pub(crate) cause_log: Arc<CauseLog>,
     pub(crate) config: Config,
     pub(crate) store: Option<BackupStore>,
     pub(crate) board: Arc<Board>,
@@ -36,6 +43,8 @@ pub(crate) struct Context {
     pub(crate) recorder: Recorder,
     pub(crate) replacements: Arc<Semaphore>,
     pub(crate) starts: Semaphore,
+    /// Clusters with repairs do not wait for the start of all others.
+    pub(crate) repair_starts: Semaphore,
     pub(crate) probes: Semaphore,
     pub(crate) surveys: Semaphore,
     pub(crate) backups: Arc<Semaphore>,

@@ -132,7 +132,7 @@ async fn serve(
             let Some(duty) = duty else { return };
             Box::pin(supervise(
                 Arc::clone(board),
-                Owner::Cluster(id.clone()),
+                Owner::Cluster(Arc::clone(&task.cluster), Arc::clone(&task.context.cause_log)),
                 scope.clone(),
                 stop.clone(),
                 work(Arc::clone(&task), duty),
@@ -159,15 +159,9 @@ fn work(task: Arc<EtcdTask>, duty: Duty) -> Work {
             Arc::new(move |stop| Box::pin(Arc::clone(&task).monitor(Some(rule), stop)))
         }
         Duty::BackUp(rule) => Arc::new(move |stop| Box::pin(Arc::clone(&task).back_up(rule, stop))),
-        Duty::RollOut => droppable(move || {
-            let Context { client, board, recorder, .. } = &*task.context;
-            pools::roll_out(
-                client.clone(),
-                Arc::clone(&task.cluster),
-                Arc::clone(board),
-                recorder.clone(),
-            )
-        }),
+        Duty::RollOut => {
+            droppable(move || pools::roll_out(Arc::clone(&task.context), Arc::clone(&task.cluster)))
+        }
     }
 }
 

@@ -6,8 +6,8 @@ use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, OptionFuture, join};
 use hcp_etcd::backup::{Backup, BackupStore, Backups, Drills, Recorder as ChangeRecorder};
 use hcp_etcd::kube::{HostedEtcd, LeaseLogbook, PodMembers};
-use hcp_etcd::recovery::{ClusterApi, Executor, MemberControl};
-use hcp_etcd::{Client, Clock as _, Monitor, MonitorConfig, Report, SystemClock};
+use hcp_etcd::recovery::{ClusterApi, Depth, Executor, MemberControl};
+use hcp_etcd::{Client, Clock as _, ClusterState, Monitor, MonitorConfig, Report, SystemClock};
 use tokio::sync::watch::Receiver;
 use tokio::sync::{OnceCell, SemaphorePermit};
 use tokio::time::{sleep, timeout};
@@ -18,6 +18,7 @@ use super::prober::Prober;
 use crate::runtime::Error;
 use crate::runtime::cluster::Cluster;
 use crate::runtime::config::{BackupRule, RepairRule};
+use crate::runtime::limit::Job;
 use crate::runtime::read::{etcd_setup, monitor};
 use crate::runtime::status::Seen;
 use crate::runtime::status::problem::Scope;
@@ -33,6 +34,8 @@ pub(crate) struct EtcdTask {
     is_in_runbook: Receiver<bool>,
     /// Probes and backups use the same connections.
     connection: OnceCell<Connection>,
+    /// Repairs have their own connections, which do not wait for the request limit.
+    repair_connection: OnceCell<Box<Connection>>,
 }
 
 struct Connection {
@@ -46,24 +49,36 @@ impl EtcdTask {
         cluster: Cluster,
         is_in_runbook: Receiver<bool>,
     ) -> Self {
-        Self { context, cluster: Arc::new(cluster), is_in_runbook, connection: OnceCell::new() }
+        Self {
+            context,
+            cluster: Arc::new(cluster),
+            is_in_runbook,
+            connection: OnceCell::new(),
+            repair_connection: OnceCell::new(),
+        }
     }
 
     /// Waits for the turn of this cluster, and finds its members.
     async fn connect(&self) -> Result<(&Connection, SemaphorePermit<'_>), Error> {
-        let Context { client, config, starts, .. } = &*self.context;
-        let turn = starts.acquire().await?;
-        let find = || async {
-            let etcd = Box::pin(HostedEtcd::of_cluster(
-                client,
-                &self.cluster.control_plane,
-                &self.cluster.name,
-            ))
-            .await?
-            .with_access(config.etcd.access);
-            Ok::<_, Error>(Connection { client: etcd.client()?, etcd })
-        };
+        let turn = self.context.starts.acquire().await?;
+        let find = || self.discover(&self.context.client);
         Ok((self.connection.get_or_try_init(find).await?, turn))
+    }
+
+    /// Does the same for repairs.
+    async fn connect_for_repairs(&self) -> Result<(&Connection, SemaphorePermit<'_>), Error> {
+        let turn = self.context.repair_starts.acquire().await?;
+        let find = || async { self.discover(&self.context.urgent_client).await.map(Box::new) };
+        let connection = self.repair_connection.get_or_try_init(find).await?;
+        Ok((connection, turn))
+    }
+
+    async fn discover(&self, client: &kube::Client) -> Result<Connection, Error> {
+        let Cluster { control_plane, name, .. } = &*self.cluster;
+        self.context.limit.turn(Job::Discovery).await;
+        let etcd = Box::pin(HostedEtcd::of_cluster(client, control_plane, name)).await?;
+        let etcd = etcd.with_access(self.context.config.etcd.access);
+        Ok(Connection { client: etcd.client()?, etcd })
     }
 
     /// Watches etcd, and repairs it if there is the index of a rule.
@@ -82,13 +97,15 @@ impl EtcdTask {
             notes.etcd_watch = Some(watch);
             notes.etcd_setup = Seen::Pending;
         });
-        let Some(connected) = stop.run_until_cancelled(self.connect().boxed()).await else {
+        let connecting =
+            if watch.repairs { self.connect_for_repairs().boxed() } else { self.connect().boxed() };
+        let Some(connected) = stop.run_until_cancelled(connecting).await else {
             return Ok(());
         };
         let (connection, turn) = connected?;
         let (mut reports, running) = match rule {
-            Some(rule) => self.start(self.recovering(connection, rule)?, pace, stop),
-            None => self.start(self.watching(connection), pace, stop),
+            Some(rule) => self.start(self.recovering(connection, rule)?, Job::Repair, pace, stop),
+            None => self.start(self.watching(connection), Job::Probe, pace, stop),
         };
         board.note(id, |notes| notes.etcd = Some(reports.clone()));
         board.report(id, &Scope::Etcd, None);
@@ -127,7 +144,7 @@ impl EtcdTask {
         let executor =
             Executor::new(client.clone(), etcd.members(), directory.join(etcd.namespace()))
                 .with_logbook(Arc::new(LeaseLogbook::new(
-                    self.context.client.clone(),
+                    self.context.urgent_client.clone(),
                     etcd.namespace(),
                 )))
                 .with_policy(rule.policy())
@@ -137,12 +154,31 @@ impl EtcdTask {
         Ok(Monitor::recovering(executor).with_listener(move |plan| recorder.repair(&cluster, plan)))
     }
 
+    /// `probe` is the job for a probe of an etcd that is not known to be healthy.
     fn start(
         &self,
         monitor: Monitor<impl ClusterApi + 'static, impl MemberControl + 'static>,
+        probe: Job,
         pace: MonitorConfig,
         stop: CancellationToken,
     ) -> (Receiver<Option<Arc<Report>>>, BoxFuture<'static, ()>) {
+        let reports = monitor.subscribe();
+        let limit = Arc::clone(&self.context.limit);
+        let monitor = monitor.with_throttle(move |depth| {
+            let state = reports.borrow().as_ref().map(|report| report.diagnosis.cluster);
+            let job = job_of_probe(probe, state, depth);
+            let limit = Arc::clone(&limit);
+            async move {
+                if let Some(job) = job {
+                    limit.turn(job).await;
+                }
+            }
+        });
+        let log = Arc::clone(&self.context.cause_log);
+        let cluster = Arc::clone(&self.cluster);
+        let monitor = monitor.with_log_filter(move |diagnosis| {
+            log.admits(&cluster, "cluster state changed", &diagnosis.to_string())
+        });
         let monitor = monitor.with_config(pace).with_metrics(&self.context.metrics);
         (monitor.subscribe(), monitor.run(stop).boxed())
     }
@@ -165,6 +201,7 @@ impl EtcdTask {
         let Context { client: kube, config, board, surveys, .. } = &*self.context;
         loop {
             let permit = surveys.acquire().await;
+            self.context.limit.turn(Job::Survey).await;
             let setup = etcd_setup::read(kube, etcd, client).boxed().await;
             drop(permit);
             let is_whole =
@@ -198,6 +235,8 @@ impl EtcdTask {
             if let Some(period) = rule.continuous_period {
                 recorder = recorder.with_period(period);
             }
+            let filter = self.context.cause_log.filter(&self.cluster, "the recording is suspended");
+            let recorder = recorder.with_log_filter(filter);
             Box::new(recorder.keeping(time).with_metrics(&self.context.metrics))
         });
         let drills = rule.drill.map(|schedule| {
@@ -251,6 +290,7 @@ impl EtcdTask {
             .with_schedule(rule.schedule)
             .with_retention(rule.retention.clone())
             .with_permits(Arc::clone(&self.context.backups))
+            .with_log_filter(self.context.cause_log.filter(&self.cluster, "backups have failed"))
             .with_deletion_listener(move |backup| recorder.deletion(&cluster, backup))
             .with_metrics(&self.context.metrics);
         #[cfg(feature = "runbooks")]
@@ -280,6 +320,17 @@ impl EtcdTask {
             }
         }
     }
+}
+
+/// Returns the turn that the next probe needs. A healthy etcd needs few requests, or none.
+fn job_of_probe(probe: Job, state: Option<ClusterState>, depth: Depth) -> Option<Job> {
+    if state != Some(ClusterState::Healthy) {
+        return Some(probe);
+    }
+    if probe == Job::Probe && depth != Depth::Status {
+        return Some(Job::Comparison);
+    }
+    None
 }
 
 /// Otherwise, all recorders of a new process would take a backup at once, and a drill would find none.

@@ -15,11 +15,12 @@ use k8s_openapi::api::core::v1::Secret;
 use tokio::time::{sleep, timeout};
 
 use super::actions::Recorder;
-use super::board::Board;
+use super::context::Context;
 use super::drains;
 use crate::hosted_api;
 use crate::runtime::Error;
 use crate::runtime::cluster::Cluster;
+use crate::runtime::limit::Job;
 use crate::runtime::status::problem::Scope;
 
 /// The time after which the kubeconfig is read again.
@@ -34,15 +35,12 @@ struct Recorded {
 
 /// Rolls out the node pools of a cluster. `HyperShift` renews the certificate in the kubeconfig before it expires.
 /// The controller then begins again with the new one.
-pub(crate) async fn roll_out(
-    client: Client,
-    cluster: Arc<Cluster>,
-    board: Arc<Board>,
-    recorder: Recorder,
-) -> Result<(), Error> {
+pub(crate) async fn roll_out(context: Arc<Context>, cluster: Arc<Cluster>) -> Result<(), Error> {
+    let Context { pool_client: client, limit, board, recorder, cause_log, .. } = &*context;
     let name = cluster.id.parse()?;
     loop {
-        let (hosted, secret) = hosted_api::connect(&client, &name, Access::Direct).await?;
+        limit.turn(Job::PoolStart).await;
+        let (hosted, secret) = hosted_api::connect(client, &name, Access::Direct).await?;
         let secrets =
             Api::<Secret>::namespaced(client.clone(), &secret.namespace().unwrap_or_default());
         let machines = ClusterApi::new(client.clone(), hosted.clone(), &*cluster.control_plane);
@@ -55,10 +53,12 @@ pub(crate) async fn roll_out(
             &*cluster.name,
             machines,
         );
-        let (listener, id) = (Arc::clone(&board), cluster.id.clone());
+        let (listener, id) = (Arc::clone(board), cluster.id.clone());
         let controller = controller.with_listener(move |pool, problem| {
             listener.report(&id, &Scope::NodePool(pool.to_owned()), problem);
         });
+        let controller =
+            controller.with_log_filter(cause_log.filter(&cluster, "a node pool has failed"));
         board.report(&cluster.id, &Scope::PoolController, None);
         let (pools, changes) = board.watch_pools(&cluster.id);
         tokio::select! {

@@ -12,9 +12,11 @@ use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
 use super::board::Board;
+use super::cause_log::CauseLog;
 use crate::causes::causes;
 use crate::dump::redact;
 use crate::runtime::Error;
+use crate::runtime::cluster::Cluster;
 use crate::runtime::status::problem::Scope;
 
 /// The pauses after failures in a row.
@@ -25,12 +27,13 @@ const BACKOFF: ExponentialBuilder = ExponentialBuilder::new()
 const LONGEST_PAUSE: Duration = Duration::from_secs(5 * 60);
 /// A task that has run for so long works.
 const STABLE: Duration = Duration::from_secs(60);
+const RESTARTED: &str = "a failed task is restarted";
 
 /// The one for whom a task works.
 pub(crate) enum Owner {
     Process,
-    /// A cluster, such as `clusters/prod`.
-    Cluster(String),
+    /// A cluster, and the log for the causes that it shares with others.
+    Cluster(Arc<Cluster>, Arc<CauseLog>),
 }
 
 /// Does the work of a task once, until the token is cancelled.
@@ -58,7 +61,7 @@ pub(crate) async fn supervise(
 ) {
     let cluster = match &owner {
         Owner::Process => None,
-        Owner::Cluster(cluster) => Some(cluster.as_str()),
+        Owner::Cluster(cluster, _) => Some(cluster.id.as_str()),
     };
     let report = |problem| match cluster {
         None => board.report_own(&scope, problem),
@@ -93,13 +96,16 @@ pub(crate) async fn supervise(
         // A task that always fails after the same time must stay on the page.
         stable =
             STABLE + Some(began.elapsed()).filter(|took| *took < LONGEST_PAUSE).unwrap_or_default();
-        warn!(
-            hosted_cluster = cluster,
-            task = scope.to_string(),
-            problem,
-            ?pause,
-            "a failed task is restarted"
-        );
+        let is_logged = match &owner {
+            Owner::Process => true,
+            Owner::Cluster(cluster, log) => {
+                log.admits(cluster, RESTARTED, &format!("{scope}: {problem}"))
+            }
+        };
+        if is_logged {
+            let task = scope.to_string();
+            warn!(hosted_cluster = cluster, task, problem, ?pause, "{RESTARTED}");
+        }
         report(Some(problem));
         tokio::select! {
             () = stop.cancelled() => {}

@@ -1,0 +1,38 @@
+//! The settings of the address for metrics and probes.
+
+use std::net::SocketAddr;
+
+use serde::Deserialize;
+
+use super::{Config, ConfigError};
+
+/// An address that serves only `/metrics`, `/livez` and `/readyz`. Prometheus then needs no access
+/// to the status page, which has no login.
+#[non_exhaustive]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct MetricsConfig {
+    /// The address. The runtime binds it.
+    pub listen: SocketAddr,
+}
+
+impl MetricsConfig {
+    /// Serves plain HTTP at this address, without a token.
+    #[must_use]
+    pub const fn new(listen: SocketAddr) -> Self {
+        Self { listen }
+    }
+}
+
+impl Config {
+    pub(super) fn check_metrics(&self) -> Result<(), ConfigError> {
+        let Some(metrics) = &self.metrics else { return Ok(()) };
+        let port = metrics.listen.port();
+        let proxy_port = self.metrics_proxy.as_ref().map(|proxy| proxy.listen.port());
+        if port != 0 && (port == self.listen.port() || Some(port) == proxy_port) {
+            let problem = "the status page or the metrics proxy has this port; choose another port";
+            return Err(ConfigError::Setting { key: "metrics.listen", problem });
+        }
+        Ok(())
+    }
+}
