@@ -22,7 +22,7 @@ RUN cargo install --locked --path hcpctl --root /out
 FROM gcr.io/distroless/cc-debian12:nonroot AS hcpctl
 COPY --from=build /out/bin/hcpctl /usr/local/bin/hcpctl
 USER 65532:65532
-EXPOSE 8080
+EXPOSE 8080 8081
 ENTRYPOINT ["hcpctl"]
 
 FROM ${ETCD_IMAGE} AS etcd

@@ -10,6 +10,7 @@ spec:
       labels: {app.kubernetes.io/name: hcp}
     spec:
       serviceAccountName: hcp
+      priorityClassName: hcp
       enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
@@ -24,14 +25,15 @@ spec:
         - name: hcp
           # No image is published. Build the Containerfile, and name your image in an overlay.
           image: localhost/hcpctl
-          command: [hcpctl, serve, --config, /etc/hcp/config.yaml]
+          command: [hcpctl, serve, --config, /etc/hcp/config.yaml, --metrics-port, "8081"]
           ports:
             - {name: http, containerPort: 8080}
+            - {name: metrics, containerPort: 8081}
           livenessProbe:
-            httpGet: {path: /livez, port: http}
+            httpGet: {path: /livez, port: metrics}
             timeoutSeconds: 10
           readinessProbe:
-            httpGet: {path: /readyz, port: http}
+            httpGet: {path: /readyz, port: metrics}
             timeoutSeconds: 10
           resources:
             requests: {cpu: 100m, memory: 256Mi}
@@ -45,6 +47,14 @@ spec:
       volumes:
         - name: config
           configMap: {name: hcp}
+---
+# Ordinary workloads are evicted first. The control planes of HyperShift have a higher priority.
+apiVersion: scheduling.k8s.io/v1
+kind: PriorityClass
+metadata: {name: hcp}
+value: 1000000
+preemptionPolicy: Never
+description: Watches, repairs and backs up hosted control planes.
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

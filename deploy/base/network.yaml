@@ -7,6 +7,7 @@ spec:
   selector: {app.kubernetes.io/name: hcp}
   ports:
     - {name: http, port: 8080, targetPort: http}
+    - {name: metrics, port: 8081, targetPort: metrics}
 ---
 # The page shows all tenants, and has no login. So no pod may connect; people use kubectl port-forward.
 apiVersion: networking.k8s.io/v1

@@ -9,9 +9,12 @@ metadata: {name: hcp-protect}
 rules:
   - {apiGroups: [apps], resources: [statefulsets], verbs: [get]}
   - {apiGroups: [""], resources: [services, pods], verbs: [get]}
-  - {apiGroups: [""], resources: [pods/portforward], verbs: [get, create]}
+  # EDIT: the pods of the StatefulSet. Add the name of each new member.
+  - {apiGroups: [""], resources: [pods/portforward], resourceNames: [kamaji-etcd-0, kamaji-etcd-1, kamaji-etcd-2], verbs: [get, create]}
   # EDIT: the Secrets of --tls-secret and --tls-ca.
   - {apiGroups: [""], resources: [secrets], resourceNames: [kamaji-etcd-root-client-certs, kamaji-etcd-certs], verbs: [get]}
+  # EDIT: the name of --tls-ca again, because the CA may be in a ConfigMap.
+  - {apiGroups: [""], resources: [configmaps], resourceNames: [kamaji-etcd-certs], verbs: [get]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -77,3 +80,17 @@ spec:
   publishNotReadyAddresses: true
   selector: {app.kubernetes.io/name: hcp-protect}
   ports: [{name: http, port: 8080}]
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: hcp-protect}
+spec:
+  podSelector:
+    matchLabels: {app.kubernetes.io/name: hcp-protect}
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{port: 8080}]
+      from:
+        # EDIT: the namespace of your Prometheus.
+        - namespaceSelector:
+            matchLabels: {kubernetes.io/metadata.name: monitoring}

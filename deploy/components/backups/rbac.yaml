@@ -9,4 +9,4 @@ kind: ClusterRoleBinding
 metadata: {name: hcp-backups}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: hcp-backups}
 subjects:
-  - {kind: ServiceAccount, name: hcp, namespace: hcp}
+  - {kind: ServiceAccount, name: hcp}

@@ -9,4 +9,4 @@ kind: ClusterRoleBinding
 metadata: {name: hcp-inside}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: hcp-inside}
 subjects:
-  - {kind: ServiceAccount, name: hcp, namespace: hcp}
+  - {kind: ServiceAccount, name: hcp}

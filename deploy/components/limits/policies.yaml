@@ -7,8 +7,12 @@ spec:
     resourceRules:
       - {apiGroups: [coordination.k8s.io], apiVersions: ["*"], operations: [CREATE, UPDATE], resources: [leases]}
   matchConditions:
-    # Change this if you deploy into another namespace.
-    - {name: is-hcp, expression: 'request.userInfo.username == "system:serviceaccount:hcp:hcp"'}
+    # Kustomize cannot put a namespace into an expression. So both policies apply to the account
+    # hcp of any namespace, if that account may watch all hosted clusters.
+    - name: is-hcp
+      expression: >-
+        request.userInfo.username.matches("^system:serviceaccount:[^:]+:hcp$") &&
+        authorizer.group("hypershift.openshift.io").resource("hostedclusters").check("watch").allowed()
   validations:
     - expression: request.name == "hcp-etcd" || request.name.startsWith("hcp-nodepool-")
       message: hcp may only write its own Leases
@@ -27,7 +31,10 @@ spec:
     resourceRules:
       - {apiGroups: [""], apiVersions: [v1], operations: [UPDATE], resources: [persistentvolumes]}
   matchConditions:
-    - {name: is-hcp, expression: 'request.userInfo.username == "system:serviceaccount:hcp:hcp"'}
+    - name: is-hcp
+      expression: >-
+        request.userInfo.username.matches("^system:serviceaccount:[^:]+:hcp$") &&
+        authorizer.group("hypershift.openshift.io").resource("hostedclusters").check("watch").allowed()
   variables:
     - name: pairs
       expression: '[[dyn(object), dyn(oldObject)], [dyn(oldObject), dyn(object)]]'

@@ -14,4 +14,4 @@ kind: ClusterRoleBinding
 metadata: {name: hcp-metrics-proxy}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: hcp-metrics-proxy}
 subjects:
-  - {kind: ServiceAccount, name: hcp, namespace: hcp}
+  - {kind: ServiceAccount, name: hcp}

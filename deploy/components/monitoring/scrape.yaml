@@ -5,7 +5,7 @@ spec:
   selector:
     matchLabels: {app.kubernetes.io/name: hcp}
   endpoints:
-    - {port: http, interval: 60s}
+    - {port: metrics, interval: 60s}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -15,7 +15,8 @@ spec:
     matchLabels: {app.kubernetes.io/name: hcp}
   policyTypes: [Ingress]
   ingress:
-    - ports: [{port: 8080}]
+    # Only the metrics. The status page on port 8080 stays closed.
+    - ports: [{port: 8081}]
       from:
         # Kubernetes sets this label, so no tenant can.
         - namespaceSelector:

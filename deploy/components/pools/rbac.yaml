@@ -22,4 +22,4 @@ kind: ClusterRoleBinding
 metadata: {name: hcp-pools}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: hcp-pools}
 subjects:
-  - {kind: ServiceAccount, name: hcp, namespace: hcp}
+  - {kind: ServiceAccount, name: hcp}

@@ -19,4 +19,4 @@ kind: ClusterRoleBinding
 metadata: {name: hcp-repairs}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: hcp-repairs}
 subjects:
-  - {kind: ServiceAccount, name: hcp, namespace: hcp}
+  - {kind: ServiceAccount, name: hcp}

@@ -17,4 +17,4 @@ kind: ClusterRoleBinding
 metadata: {name: hcp-standby}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: hcp-standby}
 subjects:
-  - {kind: ServiceAccount, name: hcp, namespace: hcp}
+  - {kind: ServiceAccount, name: hcp}

@@ -16,4 +16,4 @@ kind: ClusterRoleBinding
 metadata: {name: hcp-whole-backups}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: hcp-whole-backups}
 subjects:
-  - {kind: ServiceAccount, name: hcp, namespace: hcp}
+  - {kind: ServiceAccount, name: hcp}

@@ -5,7 +5,9 @@ use std::process::Command;
 
 use hcp::runtime::Config;
 use hcp_testkit::{KubeEnv, eventually};
-use kube::Client;
+use k8s_openapi::api::coordination::v1::Lease;
+use kube::api::PostParams;
+use kube::{Api, Client};
 use serde_json::{Value, json};
 
 use super::http::PATIENCE;
@@ -39,10 +41,32 @@ pub(super) async fn deployed(env: &KubeEnv, components: &[&str]) -> Client {
     std::fs::write(overlay.path().join("kustomization.yaml"), kustomization.to_string()).unwrap();
     apply(env, overlay.path());
     let question = ["auth", "can-i", "list", "events", "--as", ACCOUNT];
-    let is_allowed =
+    let has_roles =
         async || env.kubectl().args(question).output().unwrap().status.success().then_some(());
-    eventually("the roles", PATIENCE, is_allowed).await.unwrap();
+    eventually("the roles", PATIENCE, has_roles).await.unwrap();
     env.client_for(ACCOUNT, &[]).unwrap()
+}
+
+/// Starts an API server that knows the kinds of the Prometheus operator.
+async fn with_prometheus_operator() -> KubeEnv {
+    let env = KubeEnv::builder().start().await.unwrap();
+    let definitions = ["ServiceMonitor", "PrometheusRule"].map(|kind| {
+        let plural = format!("{}s", kind.to_lowercase());
+        let schema = json!({ "openAPIV3Schema": { "type": "object", "x-kubernetes-preserve-unknown-fields": true } });
+        let spec = json!({
+            "group": "monitoring.coreos.com", "scope": "Namespaced", "names": { "kind": kind, "plural": plural },
+            "versions": [{ "name": "v1", "served": true, "storage": true, "schema": schema }],
+        });
+        serde_json::from_value(json!({ "metadata": { "name": format!("{plural}.monitoring.coreos.com") }, "spec": spec })).unwrap()
+    });
+    env.install_crds(&definitions).await.unwrap();
+    env
+}
+
+fn is_allowed(env: &KubeEnv, account: &str, request: &str) -> bool {
+    let mut question = env.kubectl();
+    question.args(["auth", "can-i", "--as", account]).args(request.split(' '));
+    question.output().unwrap().status.success()
 }
 
 /// Returns the configuration that the pods would read.
@@ -58,17 +82,7 @@ pub(super) fn mounted_config(env: &KubeEnv) -> Config {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn the_example_applies_and_the_role_of_the_base_only_reads() {
-    let env = KubeEnv::builder().start().await.unwrap();
-    let definitions = ["ServiceMonitor", "PrometheusRule"].map(|kind| {
-        let plural = format!("{}s", kind.to_lowercase());
-        let schema = json!({ "openAPIV3Schema": { "type": "object", "x-kubernetes-preserve-unknown-fields": true } });
-        let spec = json!({
-            "group": "monitoring.coreos.com", "scope": "Namespaced", "names": { "kind": kind, "plural": plural },
-            "versions": [{ "name": "v1", "served": true, "storage": true, "schema": schema }],
-        });
-        serde_json::from_value(json!({ "metadata": { "name": format!("{plural}.monitoring.coreos.com") }, "spec": spec })).unwrap()
-    });
-    env.install_crds(&definitions).await.unwrap();
+    let env = with_prometheus_operator().await;
     apply(&env, &Path::new(DEPLOY).join("example"));
     assert_eq!(mounted_config(&env).repairs.len(), 1);
     let verbs = kubectl(&env, "get clusterrole hcp-watch -o jsonpath={.rules[*].verbs[*]}");
@@ -109,7 +123,7 @@ async fn the_limits_leave_only_our_leases_and_our_fields_of_volumes() {
         let lease = json!({ "apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": { "name": name, "namespace": "default" } });
         create(lease, ACCOUNT).status.success()
     };
-    let volumes = kube::Api::<k8s_openapi::api::core::v1::PersistentVolume>::all(
+    let volumes = Api::<k8s_openapi::api::core::v1::PersistentVolume>::all(
         env.client_for(ACCOUNT, &[]).unwrap(),
     );
     let change = async |name: &str, patch: Value| {
@@ -144,4 +158,65 @@ async fn the_role_for_repairs_can_check_the_place_of_a_new_member() {
     for request in ["get storageclasses", "list persistentvolumes", "list nodes"] {
         kubectl(&env, &format!("auth can-i {request} --as {ACCOUNT}"));
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn all_manifests_have_their_permissions_and_limits_in_another_namespace() {
+    let env = with_prometheus_operator().await;
+    let overlay = env.dir().join("overlay");
+    std::fs::create_dir(&overlay).unwrap();
+    std::os::unix::fs::symlink(DEPLOY, overlay.join("deploy")).unwrap();
+    let mut components = Vec::new();
+    for entry in std::fs::read_dir(Path::new(DEPLOY).join("components")).unwrap() {
+        components.push(Path::new("deploy/components").join(entry.unwrap().file_name()));
+    }
+    components.sort();
+    let kustomization =
+        json!({ "namespace": "ops", "resources": ["deploy/base"], "components": components });
+    std::fs::write(overlay.join("kustomization.yaml"), kustomization.to_string()).unwrap();
+    apply(&env, &overlay);
+
+    let account = "system:serviceaccount:ops:hcp";
+    let subjects = r#"jsonpath={..subjects[?(@.name=="hcp")].namespace}"#;
+    let namespaces = kubectl(&env, &format!("get clusterrolebindings -o {subjects}"));
+    assert_eq!(namespaces, ["ops"; 8].join(" "));
+    for request in ["watch pods -A", "delete pod/etcd-0", "create leases", "list secrets -A"] {
+        let allowed = async || is_allowed(&env, account, request).then_some(());
+        eventually(request, PATIENCE, allowed).await.unwrap();
+    }
+
+    // Somebody else's account of the same name is not limited.
+    kubectl(&env, "create role leases --verb=create --resource=leases");
+    kubectl(&env, "create rolebinding leases --role=leases --serviceaccount=other:hcp");
+    let create_lease = async |account: &str, name: &str| {
+        let leases = Api::<Lease>::namespaced(env.client_for(account, &[]).unwrap(), "default");
+        let lease = serde_json::from_value(json!({ "metadata": { "name": name } })).unwrap();
+        let trial = PostParams { dry_run: true, ..PostParams::default() };
+        leases.create(&trial, &lease).await.map(drop).map_err(|error| error.to_string())
+    };
+    let refused = async || create_lease(account, "worker-1").await.err();
+    let refusal = eventually("the policy", PATIENCE, refused).await.unwrap();
+    assert!(refusal.contains("hcp may only write its own Leases"), "{refusal}");
+    assert_eq!(create_lease(account, "hcp-etcd").await, Ok(()));
+    let foreign = async || create_lease("system:serviceaccount:other:hcp", "worker-1").await.ok();
+    eventually("the other account", PATIENCE, foreign).await.unwrap();
+
+    // Prometheus reaches the port that it scrapes, and not that of the page.
+    let field = |object: &str, path: &str| {
+        kubectl(&env, &format!("-n ops get {object} -o jsonpath={{{path}}}"))
+    };
+    assert_eq!(field("servicemonitor hcp", "..endpoints[*].port"), "metrics");
+    let port = field("deployment hcp", r#"..ports[?(@.name=="metrics")].containerPort"#);
+    assert_eq!(field("networkpolicy hcp-prometheus", "..ports[*].port"), port);
+    assert!(field("deployment hcp", "..command[*]").ends_with(&format!("--metrics-port {port}")));
+
+    let protect = Path::new(DEPLOY).join("protect");
+    run(env.kubectl().args(["apply", "-n", "ops", "--warnings-as-errors", "-f"]).arg(protect));
+    let may_protect = |request: &str| {
+        is_allowed(&env, "system:serviceaccount:ops:hcp-protect", &format!("-n ops {request}"))
+    };
+    let reads_ca = async || may_protect("get configmap/kamaji-etcd-certs").then_some(());
+    eventually("the role of the protector", PATIENCE, reads_ca).await.unwrap();
+    assert!(may_protect("create pod/kamaji-etcd-2 --subresource portforward"));
+    assert!(!may_protect("create pod/shop --subresource portforward"));
 }
