@@ -152,7 +152,8 @@ impl Runtime {
     pub fn from_config(client: Client, config: &Config) -> Result<Self, ConfigError> {
         let mut runtime =
             Self { store: config.open()?, config: config.clone(), ..Self::new(client) };
-        runtime.metrics_listener = config.metrics.as_ref().map(MetricsListener::open);
+        runtime.metrics_listener =
+            config.metrics.as_ref().map(MetricsListener::open).transpose()?;
         if let Some(proxy) = &config.metrics_proxy {
             runtime.proxy = Some(FleetProxy::open(proxy, runtime.proxy_metrics())?);
         }

@@ -46,14 +46,24 @@ pub struct MetricsProxyConfig {
 
 impl MetricsProxyConfig {
     pub(super) fn check(&self) -> Result<(), ConfigError> {
-        let problem = match (&self.certificate_file, &self.key_file) {
-            (Some(_), Some(_)) => return Ok(()),
-            (None, None) if self.listen.ip().is_loopback() => return Ok(()),
-            (None, None) => "the token would travel as clear text; set this and key_file",
-            _ => "set both this and key_file",
-        };
-        Err(ConfigError::Setting { key: "metrics_proxy.certificate_file", problem })
+        let files = [&self.certificate_file, &self.key_file];
+        check_tls("metrics_proxy.certificate_file", files, !self.listen.ip().is_loopback())
     }
+}
+
+/// Checks a certificate and its key. `sends_token` is `true` if a token crosses the network.
+pub(super) fn check_tls(
+    key: &'static str,
+    files: [&Option<PathBuf>; 2],
+    sends_token: bool,
+) -> Result<(), ConfigError> {
+    let problem = match files {
+        [Some(_), Some(_)] => return Ok(()),
+        [None, None] if !sends_token => return Ok(()),
+        [None, None] => "the token would travel as clear text; set this and key_file",
+        _ => "set both this and key_file",
+    };
+    Err(ConfigError::Setting { key, problem })
 }
 
 const fn compression() -> bool {

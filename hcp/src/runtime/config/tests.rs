@@ -45,6 +45,8 @@ fn a_mistake_is_refused_with_its_place_or_remedy() {
         ("requests_per_second: 0", "at least 10"),
         ("metrics: {}", "listen"),
         ("metrics: {listen: '127.0.0.1:1', token: hunter2}", "token"),
+        ("metrics: {listen: '0.0.0.0:1', token_file: a}", "clear text"),
+        ("metrics: {listen: '0.0.0.0:1', key_file: a}", "both"),
         ("metrics: {listen: '0.0.0.0:8080'}", "another port"),
         ("metrics_proxy: {listen: '127.0.0.1:1', selector: {}}", "token_file"),
         ("metrics_proxy: {listen: '127.0.0.1:1', selector: {}, token: hunter2}", "token"),

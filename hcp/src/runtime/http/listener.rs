@@ -3,25 +3,35 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use http::{Request, Response, StatusCode};
+use http::header::WWW_AUTHENTICATE;
+use http::{HeaderValue, Request, Response, StatusCode};
 use hyper::body::Incoming;
 use tokio::net::{TcpListener, TcpStream};
+use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 
 use super::admin;
+use super::credentials::{self, CertificateFiles, TokenFile};
 use super::routes::{Routes, TEXT, response};
 use crate::runtime::status::problem::Scope;
 use crate::runtime::tasks::supervisor::Work;
-use crate::runtime::{Error, MetricsConfig};
+use crate::runtime::{ConfigError, Error, MetricsConfig};
 
 #[derive(Clone)]
 pub(crate) struct MetricsListener {
     address: SocketAddr,
+    token: Option<TokenFile>,
+    certificate: Option<CertificateFiles>,
 }
 
 impl MetricsListener {
-    pub(crate) fn open(config: &MetricsConfig) -> Self {
-        Self { address: config.listen }
+    pub(crate) fn open(config: &MetricsConfig) -> Result<Self, ConfigError> {
+        let token = config.token_file.as_deref().map(credentials::token).transpose()?;
+        let certificate = match (&config.certificate_file, &config.key_file) {
+            (Some(certificate), Some(key)) => Some(credentials::certificate(certificate, key)?),
+            _ => None,
+        };
+        Ok(Self { address: config.listen, token, certificate })
     }
 
     pub(crate) fn task(self, routes: Arc<Routes>) -> (Scope, Work) {
@@ -41,11 +51,28 @@ impl MetricsListener {
 
     async fn converse(self, stream: TcpStream, routes: Arc<Routes>) {
         let answer = |request| self.answer(request, &routes);
-        admin::converse(stream, answer).await;
+        let Some(certificate) = &self.certificate else {
+            return admin::converse(stream, answer).await;
+        };
+        match TlsAcceptor::from(certificate.current()).accept(stream).await {
+            Ok(stream) => admin::converse(stream, answer).await,
+            Err(error) => tracing::debug!(%error, "a TLS handshake for metrics has failed"),
+        }
+    }
+
+    fn admits(&self, request: &Request<Incoming>) -> bool {
+        self.token.as_ref().is_none_or(|file| credentials::has_token(request.headers(), file))
     }
 
     async fn answer(&self, request: Request<Incoming>, routes: &Routes) -> Response<String> {
         match request.uri().path() {
+            // The kubelet sends no token, so the probes need none.
+            "/metrics" if !self.admits(&request) => {
+                let text = "send the token of metrics.token_file as Authorization: Bearer TOKEN\n";
+                let mut refusal = response(StatusCode::UNAUTHORIZED, TEXT, text);
+                refusal.headers_mut().insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
+                refusal
+            }
             "/metrics" | "/livez" | "/readyz" => routes.answer(request.uri()).await,
             _ => response(StatusCode::NOT_FOUND, TEXT, "try /metrics, /livez or /readyz\n"),
         }

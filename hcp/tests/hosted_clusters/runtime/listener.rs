@@ -1,8 +1,17 @@
 //! The address for metrics and probes.
 
+use std::fs;
+use std::path::Path;
+use std::sync::Arc;
+
 use hcp::runtime::{Config, Runtime};
 use hcp_testkit::{KubeEnv, eventually};
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject as _;
+use rustls::{ClientConfig, RootCertStore};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
+use tokio_rustls::TlsConnector;
 
 use super::http::{PATIENCE, Served, get};
 
@@ -36,4 +45,53 @@ async fn the_address_for_metrics_has_no_page() {
         let answer = get(port, path).await;
         assert!(answer.ends_with("try /metrics, /livez or /readyz\n"), "{path}: {answer}");
     }
+}
+
+/// Returns the status code, or `None` if this CA has not signed the certificate.
+async fn code_over_tls(port: u16, ca: &Path, path: &str, token: &str) -> Option<u16> {
+    let mut roots = RootCertStore::empty();
+    roots.add(CertificateDer::from_pem_file(ca).unwrap()).unwrap();
+    let config = ClientConfig::builder().with_root_certificates(roots).with_no_client_auth();
+    let connector = TlsConnector::from(Arc::new(config));
+    let stream = TcpStream::connect(("127.0.0.1", port)).await.unwrap();
+    let mut stream = connector.connect("127.0.0.1".try_into().unwrap(), stream).await.ok()?;
+    let request = format!("GET {path} HTTP/1.0\r\nauthorization: Bearer {token}\r\n\r\n");
+    stream.write_all(request.as_bytes()).await.unwrap();
+    let mut answer = String::new();
+    stream.read_to_string(&mut answer).await.unwrap();
+    Some(answer.split(' ').nth(1).unwrap().parse().unwrap())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[expect(clippy::disallowed_methods, reason = "the test is the host")]
+async fn the_metrics_need_the_present_token_and_the_probes_need_none() {
+    let _ = rustls::crypto::ring::default_provider().install_default();
+    let env = KubeEnv::builder().start().await.unwrap();
+    let serving = env.pki().server_cert("metrics", "metrics").unwrap();
+    let file = env.dir().join("metrics-token");
+    let [old, new] = ["a", "b"].map(|letter| letter.repeat(32));
+    fs::write(&file, format!("{old}\n\n")).unwrap();
+    let [token, certificate, key] = [&file, &serving.cert, &serving.key].map(|path| path.display());
+    let keys = format!("token_file: {token}, certificate_file: {certificate}, key_file: {key}");
+    let (_served, port) = start(&env, &keys).await;
+    let ca = env.pki().ca();
+    let scrape = async |token: &str| code_over_tls(port, ca, "/metrics", token).await;
+    assert_eq!(code_over_tls(port, ca, "/livez", "").await, Some(200));
+    for (token, code) in [(&*old, 200), (&new, 401), (&old[1..], 401), ("", 401)] {
+        assert_eq!(scrape(token).await, Some(code), "{token}");
+    }
+
+    // An invalid file keeps the last good token.
+    for text in [&*new, "short"] {
+        fs::write(&file, text).unwrap();
+        for (token, code) in [(&*new, 200), (&old, 401), ("short", 401)] {
+            assert_eq!(scrape(token).await, Some(code), "{text} {token}");
+        }
+    }
+    let other = env.pki().other_ca().unwrap();
+    let renewed = other.server_cert("renewed", "metrics").unwrap();
+    fs::copy(renewed.cert, &serving.cert).unwrap();
+    assert_eq!(scrape(&new).await, Some(200));
+    fs::copy(renewed.key, &serving.key).unwrap();
+    assert_eq!(code_over_tls(port, other.ca(), "/metrics", &new).await, Some(200));
 }
