@@ -32,6 +32,17 @@ const LISTS: &[&str] = &[
     r#"{"source_labels": ["a"], "regex": "(x)", "target_label": "__name__"}"#,
     r#"{"action": "labeldrop", "regex": "a"}, {"source_labels": ["id"], "target_label": "a"}"#,
     r#"{"action": "labelmap", "regex": "(a|le)", "replacement": "z$1"}"#,
+    r#"{"action": "drop", "source_labels": ["a", "le"], "regex": ".*0"}"#,
+    r#"{"action": "keep", "source_labels": ["a", "__name__"], "regex": ".*g"}"#,
+    r#"{"action": "keep", "source_labels": ["a", "b"], "regex": ".*y"},
+       {"action": "drop", "source_labels": ["__name__"], "regex": "g"},
+       {"action": "labeldrop", "regex": "id"}"#,
+    r#"{"source_labels": ["__name__", "le"], "target_label": "c.d", "replacement": "\"$1"}"#,
+    r#"{"source_labels": ["a"], "target_label": "le"}, {"target_label": "id", "replacement": ""}"#,
+    r#"{"action": "uppercase", "source_labels": ["id"], "target_label": "id"},
+       {"action": "keepequal", "source_labels": ["a"], "target_label": "b"}"#,
+    r#"{"action": "labeldrop", "regex": "__name__"},
+       {"source_labels": ["pod"], "target_label": "__name__"}"#,
 ];
 
 static RULES: LazyLock<Vec<Rules>> = LazyLock::new(|| {

@@ -4,7 +4,7 @@
 mod groups;
 mod text;
 
-use std::hash::BuildHasher as _;
+use std::hash::{BuildHasher as _, Hasher as _};
 
 use hashbrown::hash_table::Entry;
 use hashbrown::{DefaultHashBuilder, HashTable};
@@ -36,8 +36,27 @@ impl LabelHasher {
             (_, b"") => 0,
             // Most series are buckets, and only this label is hashed for each of them.
             (b"le", _) => self.0.hash_one(value),
-            _ => self.0.hash_one((name, value)),
+            _ => self.value(self.name(name), value),
         }
+    }
+
+    /// Returns the part of a label's hash that depends only on its name, which must not be `le`.
+    #[inline(always)]
+    pub(super) fn name(&self, name: &[u8]) -> u64 {
+        self.0.hash_one(name)
+    }
+
+    /// Does the same as [`Self::label`] with the result of [`Self::name`].
+    #[inline(always)]
+    pub(super) fn value(&self, name: u64, value: &[u8]) -> u64 {
+        if value.is_empty() {
+            return 0;
+        }
+        let mut hasher = self.0.build_hasher();
+        hasher.write_u64(name);
+        hasher.write_usize(value.len());
+        hasher.write(value);
+        hasher.finish()
     }
 }
 

@@ -1,14 +1,15 @@
 //! Applies the rules to one sample.
 
 use super::change::{Changer, Effect};
-use super::cuts::Cuts;
+use super::collisions::LabelHasher;
 use super::escape::Unescaped;
+use super::layout::Layout;
 use super::lexer::SampleTokens;
-use super::quick::{Quick, QuickLine};
+use super::quick::{Marks, Quick, QuickLine};
 use super::rewrite::written;
 use super::{ErrorKind, FilterOptions, MetricKind, TargetLabels, number};
 use crate::label::{LabelCompat, Labels, METRIC_NAME, is_same};
-use crate::relabel::{Action, Applier, End, Part, PlanId, Rules, Verdict};
+use crate::relabel::{Action, Applier, End, Part, PlanId, Rules, Runner, Verdict};
 
 /// The decision about a sample.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,6 +58,25 @@ pub(crate) struct Decider {
     known: Box<[Known; KNOWN]>,
     /// The name of a histogram, and the result of [`Self::decide_totals`] for it.
     totals: (Vec<u8>, [Option<Decision>; 2]),
+}
+
+/// A decision about most siblings, which needs only the last byte of one label.
+#[derive(Debug)]
+pub(super) struct LastByteDecision {
+    /// The index of the label.
+    label: usize,
+    /// `true` for each last byte that needs [`Decider::decide_sibling`].
+    is_open: [bool; 256],
+    decision: Decision,
+}
+
+impl LastByteDecision {
+    /// Returns the decision about the sibling that `marks` has read at the beginning of `line`.
+    #[inline]
+    pub(super) fn of(&self, line: &[u8], marks: &Marks) -> Option<Decision> {
+        let last = line[marks.value(self.label)].last()?;
+        (!self.is_open[usize::from(*last)]).then_some(self.decision)
+    }
 }
 
 /// The suffixes of the samples that follow the buckets of a histogram, in their usual order.
@@ -166,10 +186,15 @@ impl Decider {
         )
     }
 
-    /// Plans the cuts for the series that `quick` has just read. Returns `false` if its siblings
+    /// Plans `layout` for the siblings of the series that `quick` has read. Returns `false` if they
     /// need [`Self::change`].
-    #[inline(never)]
-    pub(super) fn plan_cuts(&mut self, cuts: &mut Cuts, quick: &Quick, series: &[u8]) -> bool {
+    pub(super) fn plan_layout(
+        &mut self,
+        layout: &mut Layout,
+        (quick, series): (&Quick, &[u8]),
+        kind: MetricKind,
+        hasher: Option<&LabelHasher>,
+    ) -> bool {
         if !self.target.labels.is_empty() {
             return false;
         }
@@ -178,8 +203,14 @@ impl Decider {
             _ => &series[quick.label_name(input - 1)],
         };
         self.changer.forget_names();
-        let runner = self.applier.runner(1 + quick.label_count(), name);
-        runner.is_some_and(|runner| cuts.plan(runner.program, quick, series))
+        let Some(runner) = self.applier.runner(1 + quick.label_count(), name) else { return false };
+        layout.plan(runner.program, (quick, series), bound_label(self.compat, kind), hasher)
+    }
+
+    /// Returns the program of the layout that was planned last.
+    #[inline]
+    pub(super) fn layout_runner(&mut self) -> Option<Runner<'_>> {
+        self.applier.same_runner()
     }
 
     /// Returns `true` if the metric name has settled the decision about the current line.
@@ -247,15 +278,61 @@ impl Decider {
 
     /// Applies the rules that the metric name does not settle.
     pub(crate) fn decide_open(&mut self, text: &[u8], quick: &Quick, kind: MetricKind) -> Decision {
+        self.decide_values(kind, |label| quick.value(text, label))
+    }
+
+    /// Does the same as [`Self::decide_open`] for the sibling that `marks` has read at `start`.
+    #[inline(never)]
+    pub(super) fn decide_sibling(
+        &mut self,
+        (text, start): (&[u8], usize),
+        quick: &Quick,
+        marks: &Marks,
+        kind: MetricKind,
+    ) -> Decision {
+        self.decide_values(kind, |label| {
+            let place = match quick.position(text, label) {
+                Some(index) => marks.value(index),
+                None if label == METRIC_NAME => quick.name(),
+                None => 0..0,
+            };
+            Unescaped { text: &text[start..][place], escaped: false }
+        })
+    }
+
+    /// Returns the decision that the last byte of a label gives about siblings of the current line.
+    pub(super) fn by_last_byte(
+        &self,
+        text: &[u8],
+        quick: &Quick,
+        kind: MetricKind,
+    ) -> Option<LastByteDecision> {
+        let last = self.applier.last_byte(self.plan)?;
+        // The rules see a bound in its normal form, which can end with another byte.
+        if bound_label(self.compat, kind) == Some(last.label) {
+            return None;
+        }
+        let label = quick.position(text, last.label)?;
+        Some(LastByteDecision { label, is_open: *last.is_open, decision: last.end.into() })
+    }
+
+    /// `exposed` returns the value of a label in the line.
+    #[inline(always)]
+    #[expect(clippy::inline_always, reason = "each caller is only this call")]
+    fn decide_values<'t>(
+        &mut self,
+        kind: MetricKind,
+        exposed: impl Fn(&str) -> Unescaped<'t>,
+    ) -> Decision {
         let normal = bound_label(self.compat, kind).and_then(|bound| {
             // A value with escapes is not a number.
-            let value = std::str::from_utf8(quick.value(text, bound).text).ok()?;
+            let value = std::str::from_utf8(exposed(bound).text).ok()?;
             Some((bound, number::normalise(value, &mut self.form)?))
         });
         let value = |label: &str| match (self.target.get(label), normal) {
             (Some(value), _) => Unescaped::from(value),
             (None, Some((bound, normal))) if label == bound => normal.into(),
-            (None, _) => quick.value(text, label),
+            (None, _) => exposed(label),
         };
         self.applier.decide(self.plan, value).into()
     }

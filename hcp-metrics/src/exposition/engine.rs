@@ -8,10 +8,10 @@ mod totals;
 
 use fearless_simd::Level;
 
-use super::cuts::Cuts;
 use super::decide::{Decider, Decision};
 use super::family::{Childless, Family};
 use super::followers::FollowerLog;
+use super::layout::Layout;
 use super::lexer::{self, Line, LineKind, SampleTokens, Span, Stop};
 use super::quick::{Marks, Quick};
 use super::rename::Renamer;
@@ -29,7 +29,7 @@ pub(crate) struct Engine {
     tokens: SampleTokens,
     quick: Quick,
     marks: Marks,
-    cuts: Cuts,
+    layout: Layout,
     /// The instructions of the quick lexer. Tests use `None` to leave all lines to the exact lexer.
     pub(super) level: Option<Level>,
     family: Family,
@@ -57,7 +57,7 @@ impl Engine {
             tokens: SampleTokens::default(),
             quick,
             marks: Marks::new(),
-            cuts: Cuts::default(),
+            layout: Layout::default(),
             level: Some(Level::new()),
             family: Family::default(),
             renamer,

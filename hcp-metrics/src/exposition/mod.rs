@@ -10,7 +10,6 @@
 mod change;
 mod collisions;
 mod counts;
-mod cuts;
 mod decide;
 mod engine;
 mod error;
@@ -20,6 +19,7 @@ mod filter;
 mod followers;
 mod format;
 mod kind;
+mod layout;
 pub(crate) mod lexer;
 mod number;
 mod options;

@@ -263,18 +263,30 @@ impl Quick {
             return Unescaped { text: &line[self.name()], escaped: false };
         }
         let block = &line[self.block..];
+        let Some((_, label)) = self.find(block, name) else { return Unescaped::default() };
+        Unescaped { text: &block[label.value()], escaped: label.escaped }
+    }
+
+    /// Returns the index of the label `name`.
+    #[inline(always)]
+    pub(super) fn position(&self, text: &[u8], name: &str) -> Option<usize> {
+        self.find(&text[self.start + self.block..], name).map(|(index, _)| index)
+    }
+
+    #[inline(always)]
+    fn find(&self, block: &[u8], name: &str) -> Option<(usize, &Label)> {
         // Rules most often read `le`, which is the last label. The bits tell if an earlier label can have the name.
         let bit = bit(name.as_bytes());
         // `find` would not be inlined.
-        for label in self.labels.iter().rev() {
+        for (index, label) in self.labels.iter().enumerate().rev() {
             if label.names & bit == 0 {
                 break;
             }
             if label.name().len() == name.len() && is_same(&block[label.name()], name.as_bytes()) {
-                return Unescaped { text: &block[label.value()], escaped: label.escaped };
+                return Some((index, label));
             }
         }
-        Unescaped::default()
+        None
     }
 
     /// Returns the place of the metric name in the line.
@@ -296,19 +308,6 @@ impl Quick {
     pub(super) fn label_name(&self, index: usize) -> Range<usize> {
         let name = self.labels[index].name();
         self.block + name.start..self.block + name.end
-    }
-
-    /// Returns the place of the brace or comma before a label in the line.
-    #[inline]
-    pub(super) fn label_start(&self, index: usize) -> usize {
-        self.block + self.labels[index].start
-    }
-
-    /// Returns the place of a label's value in the line.
-    #[inline]
-    pub(super) fn label_value(&self, index: usize) -> Range<usize> {
-        let value = self.labels[index].value();
-        self.block + value.start..self.block + value.end
     }
 
     /// Returns the places of the values in the line, with `true` for those that have escapes.
@@ -552,12 +551,17 @@ const DIGITS: usize = 200;
 /// Returns the place after a value, its timestamp if it has one, and the newline.
 #[inline(always)]
 pub(super) fn skip_sample<S: Simd>(simd: S, text: &[u8], start: usize) -> Option<usize> {
-    let end = start + Block::at(simd, text, start).outside(Class::Digit).trailing_zeros() as usize;
-    if end > start && *text.get(end)? == b'\n' {
-        Some(end + 1)
-    } else {
-        vectorized!(simd, skip_rest(simd, text, start))
+    match skip_whole_number(simd, text, start) {
+        Some(end) => Some(end),
+        None => vectorized!(simd, skip_rest(simd, text, start)),
     }
+}
+
+/// Does the same as [`skip_sample`] for a whole number without a timestamp.
+#[inline(always)]
+fn skip_whole_number<S: Simd>(simd: S, text: &[u8], start: usize) -> Option<usize> {
+    let end = start + Block::at(simd, text, start).outside(Class::Digit).trailing_zeros() as usize;
+    (end > start && *text.get(end)? == b'\n').then_some(end + 1)
 }
 
 /// Does the same as [`skip_sample`] for more than a whole number.

@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use super::plan::{End, Part, PlanId, Planner, Plans};
+use super::plan::{End, LastByte, Part, PlanId, Planner, Plans};
 use super::program::{Programs, Runner};
 use super::step::{Scratch, Step};
 use super::{CompileError, Rule};
@@ -288,6 +288,12 @@ impl Applier {
     ) -> End {
         let Shared { planner, steps, .. } = &*self.rules.0;
         self.memory.plans.decide(planner, steps, plan, value)
+    }
+
+    /// Returns the label whose last byte can settle a plan.
+    pub(crate) fn last_byte(&self, plan: PlanId) -> Option<LastByte<'_>> {
+        let Shared { planner, steps, .. } = &*self.rules.0;
+        self.memory.plans.last_byte(planner, steps, plan)
     }
 
     /// Returns the role of the label `name` in a plan.

@@ -91,9 +91,7 @@ impl TextCollisions {
             let start = whole.len() - text.len();
             while siblings.next_if(|run| run.lines.start < start).is_some() {}
             if let Some(run) = siblings.next_if(|run| run.lines.start == start) {
-                for hash in &log.hashes[run.hashes.clone()] {
-                    self.add(&text[..run.name], *hash, b"", counts);
-                }
+                self.add_siblings(&text[..run.name], &log.hashes[run.hashes.clone()], counts);
                 text = &whole[run.lines.end..];
                 continue;
             }
@@ -133,6 +131,20 @@ impl TextCollisions {
         let (stem, bit) = self.groups.member(series.name, le)?;
         let bits = self.groups.extend(bit, &log.bounds[run.bounds.clone()], run.totals)?;
         self.groups.insert(self.with_name(series.hash, stem), bits)
+    }
+
+    /// Records series without `le`, by the hashes of their labels.
+    #[inline(never)]
+    fn add_siblings(&mut self, name: &[u8], hashes: &[u64], counts: &mut Counts) {
+        let is_total = self.groups.member(name, b"").is_some();
+        let name_hash = self.with_name(0, name);
+        for &labels in hashes {
+            if is_total {
+                self.add(name, labels, b"", counts);
+            } else {
+                self.collisions.add(labels.wrapping_add(name_hash), name, 1, counts);
+            }
+        }
     }
 
     /// Records a series. `labels` is the hash of its labels, without the name and `le`.

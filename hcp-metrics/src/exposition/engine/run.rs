@@ -93,7 +93,7 @@ impl Engine {
         }
         let decision = self.decider.decide_quick(text, &line, &self.quick, self.last_kind);
         self.filter_sample(text, &line, decision, run, out)?;
-        self.quick_followers(simd, text, (decision, line.same_name), run, out);
+        self.quick_followers(simd, text, (decision, line.same_name || line.is_likely), run, out);
         Some(())
     }
 
@@ -152,13 +152,13 @@ impl Engine {
         Some(())
     }
 
-    /// Filters the samples that resemble the last one. `same_name` is `true` if that one had the name of the sample before it.
+    /// Filters the samples that resemble the last one. `may_repeat` is `true` if that one had the name of the line before it.
     #[inline(always)]
     fn quick_followers<S: Simd>(
         &mut self,
         simd: S,
         text: &[u8],
-        (decision, same_name): (Decision, bool),
+        (decision, may_repeat): (Decision, bool),
         run: &mut Run,
         out: &mut Vec<u8>,
     ) {
@@ -180,7 +180,7 @@ impl Engine {
                 return;
             }
         }
-        if same_name && run.end == start {
+        if may_repeat && run.end == start {
             self.quick_siblings(simd, text, needs_no_labels.then_some(decision), run, out);
         }
     }

@@ -11,29 +11,44 @@ use std::ops::Range;
 
 use fearless_simd::Simd;
 
-use super::{Quick, QuickLine, skip_sample};
+use super::{Quick, QuickLine, skip_rest, skip_whole_number};
 use crate::exposition::scan::{self, Block, Class, WIDTH};
 
 /// The form of a line without its values, and the marks of the sibling that was read last.
 #[derive(Debug)]
 pub(in crate::exposition) struct Marks {
     pieces: Vec<Piece>,
+    fields: Vec<Field>,
     /// The number of closing quotes in a line.
     count: u8,
     /// The place of the metric name in a line.
     name: Range<usize>,
     /// The distance from the last mark to the end of the series.
-    tail: usize,
+    tail: u16,
     places: Places,
     /// The number of lines whose siblings are not looked for.
     backoff: u8,
 }
 
 /// The start of a line, which is 0, and the places of its closing quotes. The rest is scratch space.
-type Places = [u16; 256 + WIDTH];
+type Places = [u16; 256 + MOST_IN_BLOCK];
+
+/// The number of places that one step of [`mark`] can write: 32 closing quotes, in groups of three.
+const MOST_IN_BLOCK: usize = 33;
+
+/// The place of a label's value.
+#[derive(Clone, Copy, Debug)]
+struct Field {
+    /// The index of the mark before the label, and the distance from there to the value.
+    mark: u8,
+    offset: u16,
+    /// The index of the mark that ends the value.
+    end: u8,
+}
 
 /// Up to a block of the text between two values.
 #[derive(Clone, Copy, Debug)]
+#[repr(C, align(32))]
 struct Piece {
     bytes: [u8; WIDTH],
     /// 0xff for each byte that belongs to the piece, and 0 for the others.
@@ -46,15 +61,22 @@ struct Piece {
 
 /// The number of lines that are read one by one after an attempt without any sibling. Otherwise an
 /// exposition with escapes in each line would pay for each line twice.
-const BACKOFF_LINES: u8 = 15;
+const BACKOFF_LINES: u8 = 31;
 
 /// Each mask of a [`Piece`] is a part of these bytes.
 const MASKS: [[u8; WIDTH]; 2] = [[0xff; WIDTH], [0; WIDTH]];
 
 impl Marks {
     pub(in crate::exposition) const fn new() -> Self {
-        let places = [0; 256 + WIDTH];
-        Self { pieces: Vec::new(), count: 0, name: 0..0, tail: 0, places, backoff: 0 }
+        Self {
+            pieces: Vec::new(),
+            fields: Vec::new(),
+            count: 0,
+            name: 0..0,
+            tail: 0,
+            places: [0; _],
+            backoff: 0,
+        }
     }
 
     /// Returns `true` if siblings are worth an attempt.
@@ -82,14 +104,18 @@ impl Marks {
         let line = &text[quick.start..];
         let last = quick.labels.last()?;
         self.pieces.clear();
+        self.fields.clear();
         self.name = quick.name();
         self.count = 0;
         let mut from = 0;
         let mut quoted_names = u8::from(quick.is_quoted());
         for label in &quick.labels {
-            self.expect(simd, &line[from..], quick.block + label.value - from)?;
+            let offset = u16::try_from(quick.block + label.value - from).ok()?;
+            self.expect(simd, &line[from..], offset)?;
             quoted_names += u8::from(label.quoted);
-            self.count = self.count.checked_add(1 + std::mem::take(&mut quoted_names))?;
+            let end = self.count.checked_add(1 + std::mem::take(&mut quoted_names))?;
+            self.fields.push(Field { mark: self.count, offset, end });
+            self.count = end;
             from = quick.block + label.end;
         }
         self.tail = if line[quick.block + last.end + 1] == b',' { 3 } else { 2 };
@@ -99,14 +125,14 @@ impl Marks {
 
     /// Expects the first `length` bytes of `text` at the mark that was counted last.
     #[inline(always)]
-    fn expect<S: Simd>(&mut self, simd: S, text: &[u8], length: usize) -> Option<()> {
+    fn expect<S: Simd>(&mut self, simd: S, text: &[u8], length: u16) -> Option<()> {
         for offset in (0..length).step_by(WIDTH) {
-            let unused = WIDTH.saturating_sub(length - offset);
+            let unused = WIDTH.saturating_sub((length - offset).into());
             self.pieces.push(Piece {
-                bytes: Block::at(simd, text, offset).bytes(),
+                bytes: Block::at(simd, text, offset.into()).bytes(),
                 mask: *MASKS.as_flattened()[unused..].first_chunk()?,
                 mark: self.count,
-                offset: u16::try_from(offset).ok()?,
+                offset,
             });
         }
         Some(())
@@ -128,7 +154,7 @@ impl Marks {
         }
         let mut differences = Block::new(simd, &[0; WIDTH]);
         for piece in &self.pieces {
-            let at = usize::from(self.places[usize::from(piece.mark)]) + usize::from(piece.offset);
+            let at = self.place(piece.mark, piece.offset);
             let found = Block::new(simd, line.get(at..at + WIDTH)?.first_chunk()?);
             let mask = Block::new(simd, &piece.mask);
             differences = differences.add_differences(found, Block::new(simd, &piece.bytes), mask);
@@ -136,9 +162,11 @@ impl Marks {
         if differences.find(0) != u32::MAX {
             return None;
         }
-        let series = usize::from(self.places[usize::from(self.count)]) + self.tail;
+        let series = self.place(self.count, self.tail);
         // The sample ends with the first newline, which is already known.
-        skip_sample(simd, line, series + 1)?;
+        if skip_whole_number(simd, line, series + 1).is_none() {
+            skip_rest(simd, line, series + 1)?;
+        }
         Some(QuickLine {
             name: start + self.name.start..start + self.name.end,
             same_name: true,
@@ -146,6 +174,18 @@ impl Marks {
             series: start + series,
             end: start + newline + 1,
         })
+    }
+
+    /// Returns the place of a label's value in the sibling that was read last.
+    #[inline(always)]
+    pub(in crate::exposition) fn value(&self, label: usize) -> Range<usize> {
+        let field = self.fields[label];
+        self.place(field.mark, field.offset)..self.place(field.end, 0)
+    }
+
+    #[inline(always)]
+    fn place(&self, mark: u8, offset: u16) -> usize {
+        usize::from(self.places[usize::from(mark)]) + usize::from(offset)
     }
 }
 
@@ -164,13 +204,12 @@ impl Quick {
     /// Moves on to the sibling that `marks` has read at `start`, so that its labels can be read.
     #[inline(always)]
     pub(in crate::exposition) fn follow_marks(&mut self, start: usize, marks: &Marks) {
-        let mut mark = u8::from(self.is_quoted());
         let mut at = 0;
-        for label in &mut self.labels {
-            mark += 1 + u8::from(label.quoted);
-            label.value = at + label.value - label.start;
+        for (index, label) in self.labels.iter_mut().enumerate() {
+            let value = marks.value(index);
             label.start = at;
-            label.end = usize::from(marks.places[usize::from(mark)]) - self.block;
+            label.value = value.start - self.block;
+            label.end = value.end - self.block;
             label.escaped = false;
             at = label.end + 1;
         }
@@ -184,39 +223,49 @@ impl Quick {
 /// Returns `None` if the line has a backslash, a control character or a byte beyond ASCII, or if it
 /// does not end within a whole block.
 #[inline(always)]
-#[expect(clippy::cast_possible_truncation, reason = "a place in a block is at most 64")]
 fn mark<S: Simd>(simd: S, text: &[u8], places: &mut Places) -> Option<(usize, usize)> {
     const UNUSUAL: Class = Class::PlainUntil(b'\\');
+    let text = &text[..text.len().min(u16::MAX.into())];
     let mut quotes = 0;
-    let mut base = 0_u16;
-    for bytes in text.as_chunks::<{ 2 * WIDTH }>().0 {
-        let next_base = base.checked_add(2 * WIDTH as u16)?;
+    for (index, bytes) in text.as_chunks::<{ 2 * WIDTH }>().0.iter().enumerate() {
+        let start = index * 2 * WIDTH;
         let low = Block::new(simd, bytes.first_chunk()?);
         let high = Block::new(simd, bytes.last_chunk()?);
         let stops = join(low.outside(UNUSUAL), high.outside(UNUSUAL));
-        let all = join(low.find(b'"'), high.find(b'"')) & stops.wrapping_sub(1) & !stops;
-        // After an even number of quotes, the next quote opens a text.
-        let mut closing = all & all.wrapping_sub(u64::from(quotes % 2 == 0));
-        let free: &mut [u16; WIDTH] = places.get_mut(1 + quotes / 2..)?.first_chunk_mut()?;
-        // Four places are written whether they exist or not, so that few blocks need a branch.
-        for four in free.as_chunks_mut::<4>().0 {
-            for place in four {
-                *place = base + closing.trailing_zeros() as u16;
-                closing &= closing.wrapping_sub(1);
-                closing &= closing.wrapping_sub(1);
-            }
-            if closing == 0 {
-                break;
-            }
-        }
-        quotes += all.count_ones() as usize;
+        let found = join(low.find(b'"'), high.find(b'"'));
         if stops != 0 {
             let stop = stops.trailing_zeros() as usize;
-            return (bytes[stop] == b'\n').then_some((quotes, usize::from(base) + stop));
+            quotes = note(found & ((1 << stop) - 1), start, quotes, places)?;
+            return (bytes[stop] == b'\n').then_some((quotes, start + stop));
         }
-        base = next_base;
+        quotes = note(found, start, quotes, places)?;
     }
     None
+}
+
+/// Notes the closing quotes among the bits of `found`, which are counted from `start`. `before` is
+/// the number of earlier quotes in the line. Returns the number with these quotes.
+#[inline(always)]
+#[expect(clippy::cast_possible_truncation, reason = "`mark` reads less than 64 KiB")]
+fn note(found: u64, start: usize, before: usize, places: &mut Places) -> Option<usize> {
+    if found == 0 {
+        return Some(before);
+    }
+    // After an even number of quotes, the next quote opens a text.
+    let mut closing = found & found.wrapping_sub(u64::from(before.is_multiple_of(2)));
+    let free: &mut [u16; MOST_IN_BLOCK] = places.get_mut(1 + before / 2..)?.first_chunk_mut()?;
+    // Three places are written whether they exist or not, because their number is hard to predict.
+    for three in free.as_chunks_mut::<3>().0 {
+        for place in three {
+            *place = (start + closing.trailing_zeros() as usize) as u16;
+            closing &= closing.wrapping_sub(1);
+            closing &= closing.wrapping_sub(1);
+        }
+        if closing == 0 {
+            break;
+        }
+    }
+    Some(before + found.count_ones() as usize)
 }
 
 /// Joins the bits of two neighbouring blocks.

@@ -123,6 +123,11 @@ impl Automaton {
         (reads_long_texts && last_bytes[..0x80].contains(&false)).then_some(last_bytes)
     }
 
+    /// Returns `true` for each byte that can end a match, and the answer for all other texts.
+    pub(super) fn last_bytes(&self) -> Option<(&[bool; 256], usize)> {
+        Some((self.last_bytes.as_ref()?, self.unmatched))
+    }
+
     /// Returns the answer of [`Self::first`] if the last byte of a text is enough to know it.
     #[inline]
     pub(super) fn first_by_last_byte(&self, last: impl FnOnce() -> Option<u8>) -> Option<usize> {
@@ -169,7 +174,8 @@ impl Automaton {
     }
 
     /// Does the same as [`Self::feed`]. Takes only the bytes that matter.
-    #[inline]
+    #[inline(always)]
+    #[expect(clippy::inline_always, reason = "most texts have only a few bytes")]
     pub(super) fn feed_from(&self, mut state: State, mut text: impl Iterator<Item = u8>) -> State {
         while let Some(byte) = text.next() {
             let before = state;

@@ -90,6 +90,16 @@ pub(crate) enum Part {
     Shared,
 }
 
+/// A plan whose only question is answered by the last byte of a label, for most series.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct LastByte<'a> {
+    pub(crate) label: &'a str,
+    /// `true` for each last byte that leaves the question open.
+    pub(crate) is_open: &'a [bool; 256],
+    /// The result for all other last bytes.
+    pub(crate) end: End,
+}
+
 /// The plans made so far.
 #[derive(Debug, Default)]
 pub(crate) struct Plans {
@@ -315,6 +325,22 @@ impl Plans {
             end = end.min(drops.unwrap_or(usize::MAX));
         }
         if end == usize::MAX { planner.end } else { End::Drop(end) }
+    }
+
+    /// Returns the part that the last byte of a label has in the plan `id`, if it can settle the plan.
+    pub(crate) fn last_byte<'a>(
+        &self,
+        planner: &'a Planner,
+        steps: &'a [Step],
+        id: PlanId,
+    ) -> Option<LastByte<'a>> {
+        let plan = self.open_plan(steps, id)?;
+        let [Open::Group(group, _)] = self.open[plan.open.0..plan.open.1] else { return None };
+        let group = &planner.groups[group];
+        let (is_open, first) = group.automaton.last_bytes()?;
+        let drops = plan.drops.into_iter().chain(group.steps.get(first).copied()).min();
+        let label = steps[group.steps[0]].sources.last()?;
+        Some(LastByte { label, is_open, end: drops.map_or(planner.end, End::Drop) })
     }
 
     /// Returns the plan if it has remaining questions.

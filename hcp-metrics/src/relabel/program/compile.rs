@@ -119,7 +119,7 @@ impl Operation {
         *to
     }
 
-    fn touches(&self, slot: usize) -> bool {
+    pub(super) fn touches(&self, slot: usize) -> bool {
         match self {
             Self::Copy { from, to } | Self::Map { from, to } => *from == slot || *to == slot,
             Self::Step { sources, target, .. } => sources.contains(&slot) || *target == slot,

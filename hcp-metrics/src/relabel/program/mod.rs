@@ -64,6 +64,11 @@ impl Program {
     pub(crate) const fn only_removes(&self) -> bool {
         self.operations.is_empty()
     }
+
+    /// Returns `true` if an operation reads or writes the slot.
+    pub(crate) fn touches(&self, slot: usize) -> bool {
+        self.operations.iter().any(|operation| operation.touches(slot))
+    }
 }
 
 impl Runner<'_> {
