@@ -14,6 +14,7 @@ const usage = `Usage: hcp-peers COMMAND
   parse-oracle     reads expositions as JSON lines, answers with what Prometheus' parsers yield
   bench            measures both peers on one core; hcp-peers bench --help
   site             serves a payload and scrapes proxies, for the benchmarks of proxies
+  exporter         renders a payload for each scrape, with the handler of client_golang
   protobuf         converts an exposition from text to protobuf
   version          the versions of the peers
 `
@@ -33,6 +34,8 @@ func main() {
 		err = bench(args)
 	case "site":
 		err = site(args)
+	case "exporter":
+		err = exporter(args)
 	case "protobuf":
 		err = toProtobuf(os.Stdin, os.Stdout)
 	case "version", "--version":

@@ -1,4 +1,5 @@
-//! Adversarial expositions. No real exporter writes them. Each lacks a regularity that makes a filter fast.
+//! Generated expositions. One resembles that of cAdvisor. The others are adversarial: each lacks a
+//! regularity that makes a filter fast.
 
 use std::fmt::Write;
 
@@ -10,6 +11,17 @@ const SERIES: u64 = 30_000;
 
 const VERBS: [&str; 6] = ["GET", "LIST", "WATCH", "POST", "PUT", "DELETE"];
 const CODES: [&str; 5] = ["200", "201", "404", "409", "500"];
+
+/// The families of cAdvisor: a part of their names, their number, and a further label with its values.
+const CADVISOR: [(&str, usize, &str, &[&str]); 7] = [
+    ("cpu_load", 4, "", &[""]),
+    ("fs_reads", 7, "device", &["/dev/vda"]),
+    ("memory_failures", 2, "failure_type", &["pgfault", "pgmajfault"]),
+    ("memory_usage", 14, "", &[""]),
+    ("network_receive", 8, "interface", &["eth0", "ip6tnl0", "tunl0"]),
+    ("pressure_cpu_waiting", 13, "", &[""]),
+    ("spec_memory_limit", 10, "", &[""]),
+];
 
 impl Workload {
     /// An exposition in which every series has its own name, so a filter cannot reuse its decision about a name.
@@ -93,7 +105,36 @@ impl Workload {
         }
     }
 
-    /// Counters with long labels, as cAdvisor writes them. The rules are of the kinds in kube-prometheus-stack.
+    /// The cAdvisor of a node with 18 pods: 4,408 series that share 58 ids, with many empty labels.
+    /// The proportions are those of a recorded kubelet 1.35.
+    #[must_use]
+    pub fn cadvisor() -> Self {
+        let mut random = Random::new(6);
+        let cgroups = cgroups(&mut random);
+        let mut text = String::new();
+        for (kind, families, label, values) in CADVISOR {
+            for family in 0..families {
+                let name = format!("container_{kind}_{family}_total");
+                text.extend(["# HELP ", &name, " Usage.\n# TYPE ", &name, " counter\n"]);
+                for cgroup in &cgroups {
+                    text.extend(values.iter().map(|value| {
+                        let mut labels = cgroup.clone();
+                        if !label.is_empty() {
+                            labels.push(format!("{label}=\"{value}\""));
+                        }
+                        labels.sort();
+                        let value = random.pick(&["0", "0", "0", "0", "479232", "2.5731072e+07"]);
+                        let time = 1_700_000_000_000 + random.below(10_000);
+                        format!("{name}{{{}}} {value} {time}\n", labels.join(","))
+                    }));
+                }
+            }
+        }
+        let rules = include_str!("../rules/cadvisor.yaml").to_owned();
+        Self { name: "text to kept text, generated cAdvisor", rules, payload: text.into_bytes() }
+    }
+
+    /// Counters with the long labels of cAdvisor, but with a new id in every line.
     #[must_use]
     pub fn containers() -> Self {
         let mut random = Random::new(5);
@@ -113,7 +154,11 @@ impl Workload {
         });
         let rules = "- {action: drop, source_labels: [__name__], regex: 'container_.*[147]_total'}\n\
                      - {action: drop, source_labels: [id, pod], regex: '.+;'}\n";
-        Self { name: "counters with long labels, as cAdvisor's", rules: rules.to_owned(), payload }
+        Self {
+            name: "long labels with a new id in every line, adversarial",
+            rules: rules.to_owned(),
+            payload,
+        }
     }
 
     /// The same exposition with 200 rules. Half of them read only the metric name, and half read other labels.
@@ -122,6 +167,40 @@ impl Workload {
         let rules = name_rules(100) + &label_rules(100);
         Self { name: "200 rules, adversarial, kube-apiserver", rules, ..self }
     }
+}
+
+/// Returns the labels of four cgroups outside pods, and of 18 pods with a sandbox and a container.
+fn cgroups(random: &mut Random) -> Vec<Vec<String>> {
+    let labels = |values: [&str; 6]| {
+        let names = ["container", "id", "image", "name", "namespace", "pod"];
+        names.iter().zip(values).map(|(name, value)| format!("{name}=\"{value}\"")).collect()
+    };
+    let outside = ["/", "/kubepods", "/kubepods/burstable", "/system.slice/kubelet.service"];
+    let mut cgroups = Vec::from(outside.map(|id| labels(["", id, "", "", "", ""])));
+    let mut containers = Vec::new();
+    for number in 0..18 {
+        let app = random.pick(&["etcd", "coredns", "metrics-server", "kube-controller-manager"]);
+        let namespace = random.pick(&["kube-system", "shop"]);
+        let pod = format!("{app}-{:08x}-{number}", random.below(1 << 32));
+        let path = format!("/kubepods/burstable/pod{:016x}{:016x}", random.next(), random.next());
+        cgroups.push(labels(["", &path, "", "", namespace, &pod]));
+        for (container, image, list) in [
+            ("", "registry.k8s.io/pause:3.10.1".to_owned(), &mut cgroups),
+            (app, format!("example.com/team/{app}:v1.{number}.0"), &mut containers),
+        ] {
+            let name = format!("{:016x}", random.next()).repeat(4);
+            list.push(labels([
+                container,
+                &format!("{path}/{name}"),
+                &image,
+                &name,
+                namespace,
+                &pod,
+            ]));
+        }
+    }
+    cgroups.append(&mut containers);
+    cgroups
 }
 
 /// Returns rules that read only the metric name.

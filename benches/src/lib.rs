@@ -25,4 +25,4 @@ pub use report::{Better, Figure, Report, Row};
 #[cfg(feature = "clusters")]
 pub use snapshots::{fill_etcd, peak_kib};
 pub use timing::{median, median_of, spread};
-pub use workload::{SEED_RULES, Workload, compile};
+pub use workload::{SEED_RULES, Workload, compile, read_payload};

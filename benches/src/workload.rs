@@ -1,11 +1,10 @@
 //! The input of the benchmarks of `hcp-metrics`: rules and an exposition.
 
 use std::error::Error;
-use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
-use flate2::read::GzDecoder;
+use flate2::read::MultiGzDecoder;
 use hcp_metrics::relabel::{Rule, Rules};
 
 /// The documentation's SRE example for kube-apiserver. The tests of `hcp-peers` use the same file.
@@ -24,6 +23,12 @@ pub struct Workload {
 }
 
 impl Workload {
+    /// Creates a workload from its parts.
+    #[must_use]
+    pub const fn new(name: &'static str, rules: String, payload: Vec<u8>) -> Self {
+        Self { name, rules, payload }
+    }
+
     /// The metrics of a real kube-apiserver 1.34 (13 MB, 81,707 series), with the rules of the documentation.
     ///
     /// # Errors
@@ -42,9 +47,7 @@ impl Workload {
 
     fn saved(name: &'static str) -> io::Result<Self> {
         let data = Path::new(env!("CARGO_MANIFEST_DIR")).join("data");
-        let mut payload = Vec::new();
-        let file = File::open(data.join(format!("{name}.prom.gz")))?;
-        GzDecoder::new(file).read_to_end(&mut payload)?;
+        let payload = read_payload(&data.join(format!("{name}.prom.gz")))?;
         Ok(Self { name, rules: SEED_RULES.to_owned(), payload })
     }
 
@@ -55,6 +58,20 @@ impl Workload {
     pub fn compile(&self) -> Result<Rules, Box<dyn Error + Send + Sync>> {
         compile(&self.rules)
     }
+}
+
+/// Reads an exposition, which can be compressed with gzip.
+///
+/// # Errors
+/// The file cannot be read.
+pub fn read_payload(file: &Path) -> io::Result<Vec<u8>> {
+    let bytes = std::fs::read(file)?;
+    if !bytes.starts_with(&[0x1f, 0x8b]) {
+        return Ok(bytes);
+    }
+    let mut payload = Vec::new();
+    MultiGzDecoder::new(bytes.as_slice()).read_to_end(&mut payload)?;
+    Ok(payload)
 }
 
 /// Reads and compiles rules.

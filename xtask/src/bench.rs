@@ -59,7 +59,7 @@ pub(crate) const BENCHES: &[Bench] = &[
 ];
 
 /// Finds the necessary programs, runs the benchmark, and checks that it has written a record.
-pub(crate) fn run(name: &str) -> Result<()> {
+pub(crate) fn run(name: &str, options: &[String]) -> Result<()> {
     let Some(bench) = BENCHES.iter().find(|bench| bench.name == name) else {
         let known: Vec<_> = BENCHES.iter().map(|bench| bench.name).collect();
         return Err(Error::new(
@@ -68,6 +68,10 @@ pub(crate) fn run(name: &str) -> Result<()> {
             format!("one of: {}", known.join(", ")),
         ));
     };
+    if bench.against != Against::Peers && !options.is_empty() {
+        let why = "this benchmark has no options";
+        return Err(Error::new(format!("cargo xtask bench {name}"), why, "leave them out"));
+    }
     let tools = Tools::default();
     let program = Run::cargo(["run", "--release", "--package", PACKAGE, "--bin", name]);
     let program = match bench.against {
@@ -96,7 +100,8 @@ pub(crate) fn run(name: &str) -> Result<()> {
             .args([ONLY_METRICS, "--", "--peers"])
             .args([tools.need_peers()?])
             .args(["--prometheus"])
-            .args([tools.need_prometheus_3()?]),
+            .args([tools.need_prometheus_3()?])
+            .args(options),
     };
     let record = root().join("target/bench").join(format!("{name}.json"));
     make_room(&record)?;
@@ -151,8 +156,14 @@ mod tests {
     }
 
     #[test]
+    fn options_that_a_benchmark_would_ignore_are_refused() {
+        let error = run("quorum", &["--only".to_owned()]).expect_err("no options").to_string();
+        assert!(error.contains("has no options"), "{error}");
+    }
+
+    #[test]
     fn an_unknown_benchmark_is_refused_and_the_known_are_listed() {
-        let error = run("speed").expect_err("there is none").to_string();
+        let error = run("speed", &[]).expect_err("there is none").to_string();
         assert!(error.contains("no benchmark `speed`") && error.contains("quorum"), "{error}");
     }
 }

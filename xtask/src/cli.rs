@@ -28,6 +28,9 @@ pub(crate) enum Command {
     Bench {
         #[arg(value_parser = PossibleValuesParser::new(BENCHES.iter().map(|bench| bench.name)))]
         name: String,
+        /// Options of `relabel`: --only library|system, and --payload FILE with --rules FILE.
+        #[arg(last = true)]
+        options: Vec<String>,
     },
     /// Compare random cases with Prometheus' own code.
     Oracle {
@@ -77,7 +80,11 @@ mod tests {
                 "test --changed",
                 Command::Test(Selection { changed: Some("HEAD".into()), ..only("") }),
             ),
-            ("bench quorum", Command::Bench { name: "quorum".to_owned() }),
+            ("bench quorum", Command::Bench { name: "quorum".to_owned(), options: Vec::new() }),
+            (
+                "bench relabel -- --only system",
+                Command::Bench { name: "relabel".to_owned(), options: words("--only system") },
+            ),
             ("oracle relabel", oracle("")),
             ("oracle relabel --cases 5", oracle("--cases 5")),
             ("fuzz lexer --seconds 600", Command::Fuzz(lexer)),

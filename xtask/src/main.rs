@@ -60,7 +60,7 @@ fn main() -> ExitCode {
         Command::Assets => setup::Tools::default().with_all_peers(),
         Command::Demo => demo::run(),
         Command::Test(selection) => test::run(&selection),
-        Command::Bench { name } => bench::run(&name),
+        Command::Bench { name, options } => bench::run(&name, &options),
         Command::Release { commit } => release::run(&commit),
         Command::Fuzz(wish) => fuzz::run(&wish),
         Command::Oracle { name, options } => oracle::run(&name, &options),

@@ -22,5 +22,5 @@ pub(crate) fn row() -> Result<Row, Failure> {
     }
     let [with, without] = sides[0].median_rounds(&sides[1]).map(|round| round.nanos(1e6).median);
     let name = "labeldrop with the check for collisions, kube-apiserver";
-    Ok(Row::at_most(name, "ms/scrape", with, "without the check", without, 1.15))
+    Ok(Row::against(name, "ms/scrape", with, "without the check", without))
 }

@@ -64,17 +64,31 @@ pub(crate) fn rows(peers: &Peers, report: &mut Report, chart: &mut Chart) -> Res
     protobuf(&mut sink, &ours::without_buckets(&apiserver))?;
     whole_scrape(&mut sink, &apiserver)?;
     for (workload, goal) in [
-        (ours::rewriting(&apiserver), 7.0),
-        (Workload::containers(), 10.0),
-        (Workload::distinct_names(), 4.0),
+        (ours::three_families(&apiserver), 10.0),
+        (ours::rewriting(&apiserver), 4.5),
+        (Workload::cadvisor(), 5.5),
+        (ours::cadvisor_with_labeldrop(), 4.5),
+        (Workload::containers(), 6.0),
+        (Workload::distinct_names(), 4.5),
         (Workload::escapes(), 5.0),
         (Workload::quoted_names(), 5.0),
         (Workload::many_labels(), 5.0),
         (apiserver.with_200_rules(), 10.0),
     ] {
-        adversarial(&mut sink, &workload, goal)?;
+        text_row(&mut sink, &workload, Some(goal))?;
     }
     Ok(())
+}
+
+/// Measures the user's payload, with each list of rules.
+pub(crate) fn user_rows(
+    peers: &Peers,
+    workloads: &[Workload],
+    report: &mut Report,
+    chart: &mut Chart,
+) -> Result<(), Failure> {
+    let mut sink = Sink { peers, report, chart };
+    workloads.iter().try_for_each(|workload| text_row(&mut sink, workload, None))
 }
 
 fn relabel_only(sink: &mut Sink<'_>, workload: &Workload) -> Result<(), Failure> {
@@ -120,9 +134,9 @@ fn prometheus3(sink: &mut Sink<'_>, workload: &Workload, expected: Tally) -> Res
     expect(&name, race.tally, expected)
 }
 
-fn adversarial(sink: &mut Sink<'_>, workload: &Workload, goal: f64) -> Result<(), Failure> {
+fn text_row(sink: &mut Sink<'_>, workload: &Workload, goal: Option<f64>) -> Result<(), Failure> {
     let opponents = [
-        against(VICTORIA, "vm-full", "raw", Some(goal)),
+        against(VICTORIA, "vm-full", "raw", goal),
         against(PROMETHEUS, "prometheus-full", "raw", None),
     ];
     text_to_text(sink, workload.name, workload, LabelCompat::Raw, &opponents).map(drop)

@@ -9,6 +9,7 @@ mod curves;
 mod dialogue;
 mod layer;
 mod memory;
+mod options;
 mod ours;
 mod peers;
 mod proxy;
@@ -18,11 +19,12 @@ mod system;
 
 use std::alloc::System;
 use std::error::Error;
-use std::path::PathBuf;
+use std::process::ExitCode;
 
 use hcp_benches::{Chart, Report};
 use stats_alloc::{INSTRUMENTED_SYSTEM, StatsAlloc};
 
+use crate::options::Options;
 use crate::peers::Peers;
 
 type Failure = Box<dyn Error + Send + Sync>;
@@ -31,47 +33,52 @@ type Failure = Box<dyn Error + Send + Sync>;
 #[global_allocator]
 static ALLOCATOR: &StatsAlloc<System> = &INSTRUMENTED_SYSTEM;
 
+#[expect(clippy::print_stderr, reason = "a program reports its failure")]
+fn main() -> ExitCode {
+    match run() {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(why) => {
+            eprintln!("error: {why}");
+            ExitCode::FAILURE
+        }
+    }
+}
+
 #[expect(clippy::disallowed_methods, reason = "a program chooses its crypto provider")]
-fn main() -> Result<(), Failure> {
+fn run() -> Result<(), Failure> {
     rustls::crypto::ring::default_provider()
         .install_default()
         .map_err(|_| "two crypto providers")?;
+    let options = Options::parse(std::env::args_os().skip(1))?;
     let mut report = Report::new("relabel");
-    let [peers, prometheus] = arguments()?;
-    let peers = Peers::new(&peers, hcp_benches::pin()?)?;
+    let mut peers = Peers::new(&options.peers)?;
     let mut chart = Chart::new(
         "Relabelling and filtering on one core",
         "million series per second, logarithmic; longer is faster",
     );
-    report.rows.extend(system::rows(&prometheus)?);
-    compare::rows(&peers, &mut report, &mut chart)?;
-    report.rows.push(collisions::row()?);
-    report.rows.push(layer::row()?);
-    report.rows.extend(proxy::many_targets(&peers)?);
-    report.rows.extend(memory::rows()?);
-    report.rows.extend(curves::rows()?);
+    // A real target writes while the proxy reads, so these rows come before the choice of one core.
+    if options.has_system {
+        report.rows.extend(system::rows(&peers, &options.prometheus, &options.workloads)?);
+    }
+    peers.core = hcp_benches::pin()?;
+    if options.has_library && options.workloads.is_empty() {
+        compare::rows(&peers, &mut report, &mut chart)?;
+        report.rows.push(collisions::row()?);
+        report.rows.push(layer::row()?);
+        report.rows.extend(proxy::many_targets(&peers)?);
+        report.rows.extend(memory::rows()?);
+        report.rows.extend(curves::rows()?);
+    } else if options.has_library {
+        compare::user_rows(&peers, &options.workloads, &mut report, &mut chart)?;
+    }
     println!("\n{report}");
     let record = report.write()?;
     println!("written to {}", record.display());
-    let plot = record.with_extension("svg");
-    chart.footnote(&report.machine);
-    std::fs::write(&plot, chart.to_string())?;
-    println!(
-        "drawn in {}; to publish the chart, copy it to docs/bench-relabel.svg",
-        plot.display()
-    );
-    Ok(())
-}
-
-/// Returns the paths of `hcp-peers` and of Prometheus 3.
-fn arguments() -> Result<[PathBuf; 2], Failure> {
-    let words: Vec<_> = std::env::args_os().skip(1).collect();
-    match words.as_slice() {
-        [first, peers, second, prometheus] if first == "--peers" && second == "--prometheus" => {
-            Ok([peers.into(), prometheus.into()])
-        }
-        _ => Err("usage: relabel --peers FILE --prometheus FILE; \
-                  `cargo xtask bench relabel` builds both programs"
-            .into()),
+    if options.has_library {
+        let plot = record.with_extension("svg");
+        chart.footnote(&report.machine);
+        std::fs::write(&plot, chart.to_string())?;
+        println!("drawn in {}", plot.display());
     }
+    Ok(())
 }

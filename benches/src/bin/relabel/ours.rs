@@ -118,6 +118,19 @@ pub(crate) fn rewriting(workload: &Workload) -> Workload {
     workload
 }
 
+/// Returns the same exposition with one rule. `VictoriaMetrics` applies each rule to each series, so
+/// our lead grows with the number of rules.
+pub(crate) fn three_families(workload: &Workload) -> Workload {
+    let rules = include_str!("../../../rules/three-families.yaml");
+    Workload::new("one rule, kube-apiserver", rules.into(), workload.payload.clone())
+}
+
+/// Returns the generated cAdvisor with rules that also remove its longest labels.
+pub(crate) fn cadvisor_with_labeldrop() -> Workload {
+    let rules = include_str!("../../../rules/cadvisor-labeldrop.yaml");
+    Workload::new("labeldrop, generated cAdvisor", rules.into(), Workload::cadvisor().payload)
+}
+
 /// Returns the same exposition with a rule that drops all buckets.
 pub(crate) fn without_buckets(workload: &Workload) -> Workload {
     let mut workload = workload.clone();

@@ -17,7 +17,8 @@ use crate::ours::Tally;
 #[derive(Debug)]
 pub(crate) struct Peers {
     program: PathBuf,
-    core: Option<usize>,
+    /// The core on which the benchmarks of the peers run.
+    pub(crate) core: Option<usize>,
     folder: TempDir,
 }
 
@@ -57,9 +58,9 @@ impl Round {
 }
 
 impl Peers {
-    pub(crate) fn new(program: &Path, core: Option<usize>) -> Result<Self, Failure> {
+    pub(crate) fn new(program: &Path) -> Result<Self, Failure> {
         let program = program.canonicalize().map_err(|e| format!("{}: {e}", program.display()))?;
-        Ok(Self { program, core, folder: TempDir::new()? })
+        Ok(Self { program, core: None, folder: TempDir::new()? })
     }
 
     /// Writes an exposition and its rules to files.
@@ -95,10 +96,10 @@ impl Peers {
         Ok(output.stdout)
     }
 
-    /// Returns the command that serves the exposition, and scrapes a proxy.
-    pub(crate) fn site(&self, workload: &Workload) -> Result<Command, Failure> {
+    /// Returns a command that serves the exposition: `site` or `exporter`.
+    pub(crate) fn serving(&self, server: &str, workload: &Workload) -> Result<Command, Failure> {
         let mut command = Command::new(&self.program);
-        command.arg("site").arg(self.put("payload", &workload.payload)?);
+        command.arg(server).arg(self.put("payload", &workload.payload)?);
         Ok(command)
     }
 

@@ -46,7 +46,7 @@ pub(crate) struct Scraped {
 impl Proxy {
     pub(crate) fn start(peers: &Peers, workload: &Workload, targets: u16) -> Result<Self, Failure> {
         let (site, Site { target, certificate, key }) =
-            Dialogue::start(&mut peers.site(workload)?)?;
+            Dialogue::start(&mut peers.serving("site", workload)?)?;
         let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
         let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0"))?;
         let (address, rules) = (listener.local_addr()?, workload.compile()?);

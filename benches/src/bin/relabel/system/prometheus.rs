@@ -2,15 +2,14 @@
 //!
 //! The one of `hcp-testkit` changes the garbage collector, and its crate takes minutes to compile.
 
-use std::net::{SocketAddr, TcpListener};
+use std::io::{Read as _, Write as _};
+use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
 use std::{fs, io};
 
 use serde_json::Value;
 use tempfile::TempDir;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
 
 use crate::Failure;
 
@@ -60,12 +59,12 @@ impl Prometheus {
     }
 
     /// Returns the number of samples that each scrape has stored.
-    pub(super) async fn stored_samples(&self) -> Result<Vec<u64>, Failure> {
+    pub(super) fn stored_samples(&self) -> Result<Vec<u64>, Failure> {
         let path = "/api/v1/query?query=scrape_samples_post_metric_relabeling%5B1h%5D";
-        let mut stream = TcpStream::connect(self.address).await?;
-        stream.write_all(format!("GET {path} HTTP/1.0\r\n\r\n").as_bytes()).await?;
+        let mut stream = TcpStream::connect(self.address)?;
+        stream.write_all(format!("GET {path} HTTP/1.0\r\n\r\n").as_bytes())?;
         let mut response = String::new();
-        stream.read_to_string(&mut response).await?;
+        stream.read_to_string(&mut response)?;
         let unexpected = || format!("Prometheus answers {response:?}");
         let (_, body) = response.split_once("\r\n\r\n").ok_or_else(unexpected)?;
         let body: Value = serde_json::from_str(body)?;

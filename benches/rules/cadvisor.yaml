@@ -1,0 +1,8 @@
+# Rules for the generated cAdvisor. kube-prometheus-stack's defaults have the same number and kinds:
+# five drop families, and one drops the cgroups outside pods.
+- {action: drop, source_labels: [__name__], regex: 'container_cpu_(load_[0-3]_total|throttled_total)'}
+- {action: drop, source_labels: [__name__], regex: 'container_fs_(reads_[01]_total|merged_total|sectors_total)'}
+- {action: drop, source_labels: [__name__], regex: 'container_memory_(usage_0_total|usage_1_total)'}
+- {action: drop, source_labels: [__name__], regex: 'container_(pressure_cpu_waiting_0_total|tasks|threads)'}
+- {action: drop, source_labels: [__name__], regex: 'container_spec_.*'}
+- {action: drop, source_labels: [id, pod], regex: '.+;'}
