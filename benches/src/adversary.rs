@@ -12,7 +12,7 @@ const SERIES: u64 = 30_000;
 const VERBS: [&str; 6] = ["GET", "LIST", "WATCH", "POST", "PUT", "DELETE"];
 const CODES: [&str; 5] = ["200", "201", "404", "409", "500"];
 
-/// The families of cAdvisor: a part of their names, their number, and a further label with its values.
+/// The families of cAdvisor: a part of their names, their number, and one more label with values.
 const CADVISOR: [(&str, usize, &str, &[&str]); 7] = [
     ("cpu_load", 4, "", &[""]),
     ("fs_reads", 7, "device", &["/dev/vda"]),

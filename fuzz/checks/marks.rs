@@ -3,7 +3,7 @@
 
 use std::sync::LazyLock;
 
-// The unit tests of `hcp-metrics` include this file, too, and must get their own build of the crate.
+// The unit tests of `hcp-metrics` include this file, too, and need their own build of the crate.
 use super::LabelCompat;
 use super::exposition::{Counts, ExpositionError, Filter, FilterOptions, Format};
 use super::exposition::{OnMalformed, TargetLabels};

@@ -1,4 +1,4 @@
-//! A log of written buckets and siblings. It saves the check for collisions from reading their lines.
+//! A log of written buckets and siblings, so that the check for collisions need not read them.
 
 use std::ops::Range;
 
@@ -29,7 +29,7 @@ pub(super) struct Siblings {
 /// The followers in the output of one chunk.
 #[derive(Debug, Default)]
 pub(super) struct FollowerLog {
-    /// The hasher of the check for collisions, or `None` if nothing is logged.
+    /// The hasher for labels. `None` if the check for collisions is off, which turns the log off.
     pub(super) hasher: Option<LabelHasher>,
     pub(super) runs: Vec<Followers>,
     /// Each value is a text of up to eight bytes. Its first byte is the lowest.

@@ -55,8 +55,8 @@ enum ValueSource {
 
 impl Layout {
     /// Plans for the siblings of the series that `quick` has read. `bound` is the label that
-    /// Prometheus normalises. Returns `false` if the siblings need a `Changer`: if their metric name
-    /// has quotes or can change, or if a rule can read their bound.
+    /// Prometheus normalises. Returns `false` if the siblings need a `Changer`: if their metric
+    /// name has quotes or can change, or if a rule can read their bound.
     pub(super) fn plan(
         &mut self,
         program: &Program,

@@ -118,8 +118,8 @@ pub(crate) fn rewriting(workload: &Workload) -> Workload {
     workload
 }
 
-/// Returns the same exposition with one rule. `VictoriaMetrics` applies each rule to each series, so
-/// our lead grows with the number of rules.
+/// Returns the same exposition with one rule. `VictoriaMetrics` applies each rule to each series,
+/// so our lead grows with the number of rules.
 pub(crate) fn three_families(workload: &Workload) -> Workload {
     let rules = include_str!("../../../rules/three-families.yaml");
     Workload::new("one rule, kube-apiserver", rules.into(), workload.payload.clone())

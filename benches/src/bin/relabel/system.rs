@@ -2,8 +2,9 @@
 //! that of a Prometheus behind the proxy plus that of the proxy.
 //!
 //! Both servers run at the same time, so that other work on the machine affects them equally. The
-//! clocks are read whenever a request reaches the exporter. The time between two requests is then one
-//! whole scrape, with storing its samples. No response has TLS. The proxy asks its local target for no gzip.
+//! clocks are read whenever a request reaches the exporter. The time between two requests is then
+//! one whole scrape, with storing its samples. No response has TLS. The proxy asks its local target
+//! for no gzip.
 
 mod exporter;
 mod prometheus;
@@ -99,7 +100,7 @@ fn usual_cases() -> Result<Vec<SystemCase>, Failure> {
     ])
 }
 
-/// Returns the rows of a case. A round is left out of both sides if one of its scrapes has timed out.
+/// Returns the rows of a case. A round with a timeout is left out of both sides.
 fn compare(name: &str, case: &SystemCase, sides: [Scrapes; 2]) -> Result<Vec<Row>, Failure> {
     let [direct, proxied] = sides;
     if direct.stored != proxied.stored {

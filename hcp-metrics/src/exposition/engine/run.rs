@@ -152,7 +152,8 @@ impl Engine {
         Some(())
     }
 
-    /// Filters the samples that resemble the last one. `may_repeat` is `true` if that one had the name of the line before it.
+    /// Filters the samples that resemble the last one. `may_repeat` is `true` if the last sample
+    /// had the name of the line before it.
     #[inline(always)]
     fn quick_followers<S: Simd>(
         &mut self,

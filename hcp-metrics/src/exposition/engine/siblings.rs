@@ -78,7 +78,7 @@ impl Engine {
         }
     }
 
-    /// Plans the layout by the series that the marks have just read. Returns `false` if it has none.
+    /// Plans the layout by the series that the marks have just read. Returns `false` on failure.
     #[inline(never)]
     fn plan_layout(&mut self, text: &[u8], start: usize, end: usize) -> bool {
         self.quick.follow_marks(start, &self.marks);

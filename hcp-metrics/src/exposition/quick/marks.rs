@@ -30,7 +30,7 @@ pub(in crate::exposition) struct Marks {
     backoff: u8,
 }
 
-/// The start of a line, which is 0, and the places of its closing quotes. The rest is scratch space.
+/// A 0 for the start of a line, and the places of its closing quotes. The rest is scratch space.
 type Places = [u16; 256 + MOST_IN_BLOCK];
 
 /// The number of places that one step of [`mark`] can write: 32 closing quotes, in groups of three.

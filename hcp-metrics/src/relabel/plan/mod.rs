@@ -327,7 +327,7 @@ impl Plans {
         if end == usize::MAX { planner.end } else { End::Drop(end) }
     }
 
-    /// Returns the part that the last byte of a label has in the plan `id`, if it can settle the plan.
+    /// Returns the label whose last byte can settle the plan `id`.
     pub(crate) fn last_byte<'a>(
         &self,
         planner: &'a Planner,
