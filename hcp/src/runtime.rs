@@ -335,6 +335,7 @@ impl Runtime {
             replacements: Arc::new(Semaphore::new(config.etcd.parallel_replacements.into())),
             starts: Semaphore::new(STARTS),
             repair_starts: Semaphore::new(STARTS),
+            recording_starts: Semaphore::new(STARTS),
             probes: Semaphore::new(PROBES),
             surveys: Semaphore::new(SURVEYS),
             backups: Arc::new(Semaphore::new(BACKUPS)),

@@ -88,14 +88,20 @@ async fn get(client: &Client, path: &str) -> Duration {
 
 #[tokio::test(start_paused = true)]
 async fn many_failing_clusters_keep_the_limit_and_share_one_log_line() {
-    for (settings, limit) in [("", 100), ("requests_per_second: 20", 20)] {
+    for limit in [100, 20] {
         let (client, requests) = server(300);
-        let config = format!(
-            "{settings}\ninside: {{check: false}}\ndirectory: a\n\
-             repairs: [{{selector: {{matchLabels: {{name: prod-299}}}}}}]"
-        );
+        let store = tempfile::tempdir().unwrap();
+        let only = |name: &str| json!({ "matchLabels": { "name": name } });
+        let mut config = json!({
+            "inside": { "check": false }, "directory": "unused", "store": { "url": store.path() },
+            "repairs": [{ "selector": only("prod-299") }],
+            "backups": [{ "selector": only("prod-298"), "continuous": "1h" }],
+        });
+        if limit != 100 {
+            config["requests_per_second"] = limit.into();
+        }
         let began = Instant::now();
-        let log = run(client, &config, SECOND * 50).await;
+        let log = run(client, &config.to_string(), SECOND * 50).await;
 
         // The two watches and the heartbeat begin at once.
         assert!((limit - 5..=limit + 5).contains(&peak(&requests)), "{}", peak(&requests));
@@ -106,10 +112,12 @@ async fn many_failing_clusters_keep_the_limit_and_share_one_log_line() {
             }
         }
         assert_eq!(first_requests.len(), 300);
-        let (_, with_repairs) = first_requests.pop_last().unwrap();
-        assert!(with_repairs < SECOND, "{with_repairs:?}");
+        // The clusters with repairs and with a recording do not wait for the others.
+        for (path, wait) in first_requests.iter().rev().take(2) {
+            assert!(*wait < SECOND, "{path}: {wait:?}");
+        }
 
-        let lines: Vec<_> = log.lines().collect();
+        let lines: Vec<_> = log.lines().filter(|line| !line.contains(r#"task="backup"#)).collect();
         assert_eq!(lines.len(), 4, "{log}");
         assert!(lines[..3].iter().all(|line| line.contains("a failed task is restarted")), "{log}");
         assert!(lines[3].contains("in 300 clusters") && lines[3].contains("not found"), "{log}");

@@ -45,6 +45,8 @@ pub(crate) struct Context {
     pub(crate) starts: Semaphore,
     /// Clusters with repairs do not wait for the start of all others.
     pub(crate) repair_starts: Semaphore,
+    /// Nor do recordings, which get a gap if etcd compacts its history meanwhile.
+    pub(crate) recording_starts: Semaphore,
     pub(crate) probes: Semaphore,
     pub(crate) surveys: Semaphore,
     pub(crate) backups: Arc<Semaphore>,

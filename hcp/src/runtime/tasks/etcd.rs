@@ -9,7 +9,7 @@ use hcp_etcd::kube::{HostedEtcd, LeaseLogbook, PodMembers};
 use hcp_etcd::recovery::{ClusterApi, Depth, Executor, MemberControl};
 use hcp_etcd::{Client, Clock as _, ClusterState, Monitor, MonitorConfig, Report, SystemClock};
 use tokio::sync::watch::Receiver;
-use tokio::sync::{OnceCell, SemaphorePermit};
+use tokio::sync::{OnceCell, Semaphore, SemaphorePermit};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
@@ -59,8 +59,11 @@ impl EtcdTask {
     }
 
     /// Waits for the turn of this cluster, and finds its members.
-    async fn connect(&self) -> Result<(&Connection, SemaphorePermit<'_>), Error> {
-        let turn = self.context.starts.acquire().await?;
+    async fn connect<'a>(
+        &self,
+        starts: &'a Semaphore,
+    ) -> Result<(&Connection, SemaphorePermit<'a>), Error> {
+        let turn = starts.acquire().await?;
         let find = || self.discover(&self.context.client);
         Ok((self.connection.get_or_try_init(find).await?, turn))
     }
@@ -97,8 +100,11 @@ impl EtcdTask {
             notes.etcd_watch = Some(watch);
             notes.etcd_setup = Seen::Pending;
         });
-        let connecting =
-            if watch.repairs { self.connect_for_repairs().boxed() } else { self.connect().boxed() };
+        let connecting = if watch.repairs {
+            self.connect_for_repairs().boxed()
+        } else {
+            self.connect(&self.context.starts).boxed()
+        };
         let Some(connected) = stop.run_until_cancelled(connecting).await else {
             return Ok(());
         };
@@ -218,12 +224,13 @@ impl EtcdTask {
         rule: usize,
         stop: CancellationToken,
     ) -> Result<(), Error> {
-        let Context { config, store, board, .. } = &*self.context;
+        let Context { config, store, board, starts, recording_starts, .. } = &*self.context;
         let rule = &config.backups[rule];
+        let starts = if rule.continuous.is_some() { recording_starts } else { starts };
         board.note(&self.cluster.id, |notes| notes.takes_whole_backups = rule.whole);
         let connecting = async {
             self.until_runbook(false).await;
-            self.connect().await.map(|(connection, _turn)| connection.client.clone())
+            self.connect(starts).await.map(|(connection, _turn)| connection.client.clone())
         };
         let Some(client) = stop.run_until_cancelled(connecting.boxed()).await else {
             return Ok(());
