@@ -7,6 +7,7 @@ use serde::{Serialize, Serializer};
 
 use crate::path::JsonPath;
 use crate::printable::Printable;
+use crate::redact;
 
 /// The severity of a finding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize)]
@@ -83,7 +84,8 @@ pub struct Report<R> {
     pub findings: Vec<Finding<R>>,
 }
 
-/// A finding without its type, for tables and for JSON. Control characters in the texts are escaped.
+/// A finding without its type, for tables and for JSON. Control characters in the texts are escaped,
+/// and the credentials of URLs are hidden.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct FindingRow {
@@ -166,8 +168,8 @@ impl<R: Rule> Finding<R> {
             rule: self.rule.id(),
             object: Printable(&self.object).to_string(),
             path: self.path.clone(),
-            message: Printable(&self.rule.to_string()).to_string(),
-            remedy: Printable(&self.rule.remedy()).to_string().into(),
+            message: Printable(&redact::urls(&self.rule.to_string())).to_string(),
+            remedy: Printable(&redact::urls(&self.rule.remedy())).to_string().into(),
         }
     }
 }

@@ -1,6 +1,8 @@
-//! Classifies the errors of requests to an API server.
+//! Classifies and redacts the errors of requests to an API server.
 
 use ::kube::Error;
+
+use crate::redact;
 
 /// Returns `true` if the same request can succeed later. After a conflict (409), read the
 /// object again first.
@@ -18,4 +20,16 @@ pub fn is_retryable(error: &Error) -> bool {
 #[must_use]
 pub fn is_forbidden(error: &Error) -> bool {
     matches!(error, Error::Api(status) if status.code == 403)
+}
+
+/// Removes secrets from the answer of an API server, which can quote a webhook or a rejected value.
+#[must_use]
+pub fn redacted(mut error: Error) -> Error {
+    if let Error::Api(status) = &mut error {
+        status.message = redact::text(&status.message).into_owned();
+        for cause in status.details.iter_mut().flat_map(|details| &mut details.causes) {
+            cause.message = redact::text(&cause.message).into_owned();
+        }
+    }
+    error
 }

@@ -13,6 +13,7 @@
 //! | read files and directories; write YAML | [`input`], [`yaml::to_string`] |
 //! | use the custom resources and their definitions | [`api`] |
 //! | read conditions | [`conditions::find`] |
+//! | remove secrets from a message | [`redact::text`] |
 //!
 //! Every check returns a [`Report`] of [`Finding`]s. A finding names the place, the broken [`Rule`] and the remedy.
 //!
@@ -91,6 +92,7 @@ mod path;
 pub mod pause;
 pub mod platform;
 mod printable;
+pub mod redact;
 pub mod release;
 #[cfg(feature = "reload")]
 mod reload;

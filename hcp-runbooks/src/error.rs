@@ -45,7 +45,7 @@ impl Error {
 
 impl From<kube::Error> for Error {
     fn from(error: kube::Error) -> Self {
-        Self::Kube(Box::new(error))
+        Self::Kube(Box::new(kube_error::redacted(error)))
     }
 }
 

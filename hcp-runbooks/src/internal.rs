@@ -9,12 +9,8 @@ pub mod etcd_key;
 pub mod journal;
 #[cfg(any(feature = "runbooks", feature = "runtime"))]
 pub mod kubeconfig;
-#[cfg(any(feature = "runtime", feature = "upgrade"))]
-pub mod pool_diagnosis;
 #[cfg(any(feature = "runbooks", feature = "runtime"))]
 pub use hcp_etcd::internal::quantity;
-#[cfg(feature = "dump")]
-pub mod redact;
 #[cfg(any(feature = "runbooks", feature = "runtime"))]
 pub mod run_id;
 #[cfg(any(feature = "runtime", feature = "upgrade"))]

@@ -76,10 +76,10 @@ pub use self::{
 
 #[cfg(feature = "objects")]
 use self::internal::etcd_key;
+#[cfg(feature = "upgrade")]
+use self::internal::selector;
 #[cfg(any(feature = "runbooks", feature = "runtime"))]
 use self::internal::{causes, kubeconfig};
-#[cfg(feature = "upgrade")]
-use self::internal::{pool_diagnosis, selector};
 #[cfg(feature = "runbooks")]
 use self::internal::{quantity, run_id, table};
 

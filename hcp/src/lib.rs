@@ -135,7 +135,7 @@ pub use schemars;
 pub use {prometheus_client, tokio, tokio_util};
 
 #[cfg(any(feature = "runtime", feature = "upgrade"))]
-use hcp_runbooks::internal::{causes, pool_diagnosis};
+use hcp_runbooks::internal::causes;
 #[cfg(feature = "runtime")]
 use hcp_runbooks::internal::{etcd_key, hosted_api, kubeconfig, quantity, run_id, selector, table};
 

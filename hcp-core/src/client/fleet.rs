@@ -170,7 +170,8 @@ async fn list(
             Err(cause) => {
                 let place = namespace.unwrap_or("all namespaces");
                 let resource = format!("{plural} in {place}");
-                return Err(FleetError::Api { resource, cause: Box::new(cause) });
+                let cause = Box::new(crate::kube_error::redacted(cause));
+                return Err(FleetError::Api { resource, cause });
             }
         }
     }

@@ -1,5 +1,6 @@
 //! A condition of a `HostedCluster`, a `HostedControlPlane` or a `NodePool`.
 
+use std::borrow::Cow;
 use std::fmt;
 use std::time::Duration;
 
@@ -7,7 +8,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::names::hosted_cluster_conditions::RECONCILIATION_SUCCEEDED;
-use crate::{Other, Time};
+use crate::{Other, Time, redact};
 
 /// The status of a condition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -87,10 +88,16 @@ impl Condition {
         self.reason.as_deref().unwrap_or_default()
     }
 
-    /// Returns the message, or an empty text.
+    /// Returns the message, or an empty text. To print the message, use [`Self::redacted_message`].
     #[must_use]
     pub fn message(&self) -> &str {
         self.message.as_deref().unwrap_or_default()
+    }
+
+    /// Returns the message without secrets. Controllers repeat URLs with passwords, and tokens.
+    #[must_use]
+    pub fn redacted_message(&self) -> Cow<'_, str> {
+        redact::text(self.message())
     }
 
     /// Returns the time of the last change of the status.
@@ -122,14 +129,15 @@ impl fmt::Display for ConditionStatus {
 }
 
 impl fmt::Display for Condition {
-    /// Writes `ValidReleaseImage is False (InvalidImage): the message`.
+    /// Writes `ValidReleaseImage is False (InvalidImage): the message`, without secrets.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} is {}", self.kind, self.status)?;
         if !self.reason().is_empty() {
             write!(f, " ({})", self.reason())?;
         }
         // Summaries of machines end with a line break.
-        let message = self.message().trim_end();
+        let message = self.redacted_message();
+        let message = message.trim_end();
         if message.is_empty() { Ok(()) } else { write!(f, ": {message}") }
     }
 }

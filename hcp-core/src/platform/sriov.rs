@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 
 use crate::finding::{Finding, Report};
 use crate::path::JsonPath;
+use crate::redact;
 
 const PACKAGE: &str = "sriov-network-operator";
 const NAMESPACE: &str = "openshift-sriov-network-operator";
@@ -89,7 +90,7 @@ pub fn sriov_readiness(versions: &[Value], pods: &[Pod]) -> Report<SriovRule> {
         let text = |field: &str| version["status"][field].as_str().unwrap_or_default().to_owned();
         let (phase, message) = (text("phase"), text("message"));
         if phase != "Succeeded" {
-            let rule = SriovRule::Phase { phase, message };
+            let rule = SriovRule::Phase { phase, message: redact::text(&message).into_owned() };
             let finding = Finding::refusal(JsonPath::fields("status.phase"), rule);
             findings.push(finding.of(format!("ClusterServiceVersion {}", name(version))));
         }

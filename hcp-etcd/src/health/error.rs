@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use hcp_core::redact;
 use serde::{Deserialize, Serialize};
 
 const ISOLATED: &str = "no other member is connected to it";
@@ -75,10 +76,10 @@ pub(crate) fn names_missing_permission(message: &str) -> bool {
 }
 
 impl ProbeError {
-    /// Creates an error with the message of the transport or the server.
+    /// Creates an error with the message of the transport or the server, without its secrets.
     #[must_use]
     pub fn new(kind: ProbeErrorKind, message: impl Into<String>) -> Self {
-        Self { kind, message: message.into() }
+        Self { kind, message: redact::text(&message.into()).into_owned() }
     }
 
     /// Creates the error of a member that its peers cannot reach, and that we cannot ask for this reason.

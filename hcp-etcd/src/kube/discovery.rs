@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt;
+use hcp_core::redact;
 use k8s_openapi::ByteString;
 use k8s_openapi::api::apps::v1::{Deployment, StatefulSet};
 use k8s_openapi::api::core::v1::{ConfigMap, Container, EnvVar, Pod, Secret};
@@ -428,7 +429,16 @@ pub(super) async fn answer<T>(
     let answer = timeout(API_PATIENCE, call).await.unwrap_or_else(|_| {
         Err(kube::Error::Service(format!("no answer within {API_PATIENCE:?}").into()))
     });
-    answer.map_err(|source| KubeError::Api { what: what.into(), source: Box::new(source) })
+    answer.map_err(|mut source| {
+        // `hcp_core::kube_error` would add the API types of HyperShift to the build of this crate.
+        if let kube::Error::Api(status) = &mut source {
+            let causes = status.details.iter_mut().flat_map(|details| &mut details.causes);
+            for message in causes.map(|cause| &mut cause.message).chain([&mut status.message]) {
+                *message = redact::text(message).into_owned();
+            }
+        }
+        KubeError::Api { what: what.into(), source: Box::new(source) }
+    })
 }
 
 fn remedy(error: &kube::Error) -> &'static str {

@@ -14,6 +14,7 @@ use crate::recovery::{Holder, Logbook, LogbookError, LogbookStore};
 use crate::transient::is_transient_request;
 
 use super::pod::ETCD;
+use super::restart::denial::one_line;
 
 const NAME: &str = "hcp-etcd";
 const HISTORY: &str = "etcd.hcp/history";
@@ -123,7 +124,7 @@ fn failed(name: &str, error: &kube::Error) -> LogbookError {
         // Another replica has changed or created the Lease.
         kube::Error::Api(status) if status.code == 409 => LogbookError::Conflict,
         kube::Error::Api(status) if is_transient_request(error) => {
-            LogbookError::unavailable(format_args!("Lease {name}: {}", status.message))
+            LogbookError::unavailable(format_args!("Lease {name}: {}", one_line(&status.message)))
         }
         _ if is_transient_request(error) => {
             LogbookError::unavailable(format_args!("Lease {name}: {error}"))
@@ -134,7 +135,7 @@ fn failed(name: &str, error: &kube::Error) -> LogbookError {
             } else {
                 "; check the API server and your login"
             };
-            LogbookError::Failed(format!("Lease {name}: {}{remedy}", status.message))
+            LogbookError::Failed(format!("Lease {name}: {}{remedy}", one_line(&status.message)))
         }
         _ => LogbookError::Failed(format!(
             "Lease {name}: {error}; check the connection and the permissions"

@@ -31,6 +31,7 @@ use super::join;
 use super::layout::Layout;
 use super::obstacle::RepairObstacle;
 use super::pod::{ETCD, Names, etcd_status, is_ready};
+use super::restart::denial::one_line;
 use super::spec::pod_of_set;
 
 /// The init container that changes the member list when a member starts without data.
@@ -416,7 +417,7 @@ fn obstacle(pod: &Pod, container: &str, now: Timestamp) -> Option<String> {
             .then_some(("Unschedulable", Some(message)))
     };
     let (reason, message) = stuck.or_else(unscheduled)?;
-    let message = message.unwrap_or("look at its events");
+    let message = one_line(message.unwrap_or("look at its events"));
     Some(format!("its pod cannot start, and new data would not help: {reason}: {message}"))
 }
 

@@ -12,6 +12,8 @@ use kube::api::{Api, AttachParams};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::time::{sleep, timeout};
 
+use super::restart::denial::one_line;
+
 /// The number of bytes that are buffered in each direction.
 const BUFFER: usize = 256 << 10;
 const FRAME: usize = 64 << 10;
@@ -152,9 +154,9 @@ fn verdict(status: &Status, complaints: &str) -> io::Result<()> {
     if status.status.as_deref() == Some("Success") {
         return Ok(());
     }
-    Err(io::Error::other(
+    Err(io::Error::other(one_line(
         complaints.lines().last().or(status.message.as_deref()).unwrap_or("no message"),
-    ))
+    )))
 }
 
 async fn pump(

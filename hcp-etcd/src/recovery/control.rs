@@ -7,6 +7,8 @@
 use std::fmt;
 use std::path::Path;
 
+use hcp_core::redact;
+
 use super::set_aside::SetAside;
 use crate::diagnosis::{Diagnosis, Warning};
 use crate::health::{Observation, ProcessObservation};
@@ -317,7 +319,8 @@ impl ControlError {
     /// Creates an error of `action` on `member`.
     #[must_use]
     pub fn new(action: ControlAction, member: MemberName, problem: impl Into<String>) -> Self {
-        Self { member, action, problem: problem.into(), cause: Cause::Other }
+        let problem = redact::text(&problem.into()).into_owned();
+        Self { member, action, problem, cause: Cause::Other }
     }
 
     /// Creates an error for a process or data that are not those that the caller meant.
@@ -386,7 +389,7 @@ impl ApiError {
         kind: ApiErrorKind,
         message: impl Into<String>,
     ) -> Self {
-        Self { call, via, kind, message: message.into() }
+        Self { call, via, kind, message: redact::text(&message.into()).into_owned() }
     }
 
     /// Returns `true` if the same call may succeed later.

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::fmt;
 
+use hcp_core::redact;
 use hcp_core::{Printable, Rule};
 use serde::{Deserialize, Serialize};
 
@@ -245,6 +246,29 @@ impl Rule for Cause {
                 "read the logs of the HyperShift operator, and of cluster-api in the control-plane namespace"
             }
         })
+    }
+}
+
+impl Cause {
+    /// Removes the secrets from the message of another program.
+    pub(super) fn redact(&mut self) {
+        let (Self::Refused { message }
+        | Self::ControlPlane { message }
+        | Self::CannotCreate { message, .. }
+        | Self::Controller { message }
+        | Self::Quota { message }
+        | Self::Instance { message }
+        | Self::InstanceFailed { message }
+        | Self::NodeUnhealthy { message }
+        | Self::Drain { message }
+        | Self::Volumes { message, .. }
+        | Self::Termination { message }
+        | Self::UpdateFailed { message }
+        | Self::Unexplained { message }) = self
+        else {
+            return;
+        };
+        *message = redact::text(message).into_owned();
     }
 }
 

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use hcp_core::Printable;
+use hcp_core::redact;
 use k8s_openapi::api::core::v1::{Node, Pod};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use kube_core::DynamicObject;
@@ -68,7 +69,7 @@ impl Unchecked {
     /// Records why a part could not be read.
     #[must_use]
     pub fn new(part: Part, why: impl Into<String>) -> Self {
-        Self { part, why: why.into() }
+        Self { part, why: redact::text(&why.into()).into_owned() }
     }
 }
 

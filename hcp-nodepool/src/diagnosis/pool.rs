@@ -69,6 +69,7 @@ pub fn diagnose(pool: &NodePool, seen: &Observation, now: Timestamp) -> Diagnosi
         holds.push(Hold::new(Cause::Unexplained { message }, deleted));
     }
     for hold in &mut holds {
+        hold.cause.redact();
         hold.stuck |= match (patience(&hold.cause, pool), hold.since) {
             (None, _) => false,
             (Some(limit), _) if limit.is_zero() => true,

@@ -12,7 +12,7 @@ use super::observation::{Part, Unchecked};
 /// The number of holds of one kind in the text.
 const SHOWN: usize = 5;
 
-/// Everything that a pool waits for.
+/// Everything that a pool waits for. Secrets in the messages of other programs are redacted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Diagnosis {

@@ -385,7 +385,7 @@ impl ClusterApi {
                 .iter()
                 .any(|it| Some(&it.uid) == deployment.metadata.uid.as_ref());
             if let Some(failed) = capi::creation_failure(&set).filter(|_| is_ours) {
-                let (name, why) = (set.name_any(), failed.message());
+                let (name, why) = (set.name_any(), failed.redacted_message());
                 return Err(ControllerError::Refused(format!(
                     "MachineSet {name} cannot create a machine: {why}; remove the cause"
                 )));

@@ -29,7 +29,7 @@ pub enum ControllerError {
 impl ControllerError {
     /// Returns a function that wraps the error of an API request.
     pub fn api(action: impl Into<String>) -> impl FnOnce(::kube::Error) -> Self {
-        |source| Self::Api { action: action.into(), source }
+        |source| Self::Api { action: action.into(), source: kube_error::redacted(source) }
     }
 
     /// Returns `true` if a later pass can succeed without the help of a person.

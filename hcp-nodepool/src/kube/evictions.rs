@@ -13,6 +13,7 @@ use ::kube::Client;
 use ::kube::api::{Api, PostParams};
 use ::kube::client::Body;
 use futures_util::{StreamExt as _, stream};
+use hcp_core::redact;
 use http::{Request, Response};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Pod;
@@ -114,7 +115,7 @@ async fn evict(client: Client, pod: PodStep, grace: Option<i64>) -> Answer {
     let evicted = pods.create_subresource("eviction", name, &parameters, &eviction).await;
     match evicted.map(|_: Value| ()) {
         Err(::kube::Error::Api(status)) if is_denial(&status.message) => {
-            Ok(Some(status.message.chars().take(QUOTED).collect()))
+            Ok(Some(redact::text(&status.message).chars().take(QUOTED).collect()))
         }
         // The pod has been replaced, or its budget is used up. The next pass asks again if necessary.
         Err(::kube::Error::Api(status)) if matches!(status.code, 409 | 429) => Ok(None),

@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 
 use hcp_core::api::NodePool;
+use hcp_core::redact;
 use hcp_core::{Finding, JsonPath, NODE_POOL, Report};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde::Serialize;
@@ -142,7 +143,9 @@ impl PoolTuning {
             let mut conditions = status["conditions"].as_array().into_iter().flatten();
             conditions.find(|condition| condition["type"] == kind).unwrap_or(&Value::Null)
         };
-        let message = |kind| condition(kind)["message"].as_str().unwrap_or("no message").to_owned();
+        let message = |kind| {
+            redact::text(condition(kind)["message"].as_str().unwrap_or("no message")).into_owned()
+        };
         // Older operators write no `observedGeneration`.
         let observed = status["observedGeneration"].as_i64();
         let is_outdated =

@@ -2,9 +2,10 @@
 
 use std::error::Error;
 
+use hcp_core::redact;
 use kube::client::UpgradeConnectionError;
 
-/// Returns the message of an error and of its causes, without repetitions.
+/// Returns the message of an error and of its causes, without repetitions and secrets.
 pub fn causes(error: &(dyn Error + 'static)) -> String {
     causes_with(error, |status| status.message.clone())
 }
@@ -31,7 +32,7 @@ pub fn causes_with(
             break;
         }
     }
-    texts.join(": ")
+    redact::text(&texts.join(": ")).into_owned()
 }
 
 /// Returns `true` if an API server has refused a request for a missing permission.

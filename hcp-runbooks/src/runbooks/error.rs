@@ -241,7 +241,9 @@ impl Fault {
 
     pub(crate) fn api(what: impl Into<String>) -> impl FnOnce(kube::Error) -> Self {
         let what = what.into();
-        move |source| RunbookError::Api { what, source: Box::new(source) }.into()
+        move |source| {
+            RunbookError::Api { what, source: Box::new(kube_error::redacted(source)) }.into()
+        }
     }
 
     /// Returns `true` if another attempt cannot help.

@@ -319,10 +319,10 @@ impl fmt::Display for Standing {
     }
 }
 
-/// Describes the rollout of a pool or of the control plane. Secrets in the messages of operators are redacted.
+/// Describes the rollout of a pool or of the control plane.
 pub(super) fn rollout_line(pool: Option<&str>, rollout: &RolloutState) -> String {
     let part = pool.map_or_else(|| "hosted cluster".to_owned(), |pool| format!("node pool {pool}"));
-    format!("{part}: {}", crate::internal::redact::text(&rollout.to_string()))
+    format!("{part}: {rollout}")
 }
 
 impl fmt::Display for Wait {

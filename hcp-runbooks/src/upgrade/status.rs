@@ -12,7 +12,6 @@ use kube::ResourceExt as _;
 use serde::Serialize;
 
 use super::plan::rollout_line;
-use crate::internal::redact;
 
 /// The version of a cluster, and the progress of the last upgrade that a run began.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -89,7 +88,7 @@ impl fmt::Display for UpgradeStatus {
                 write!(f, ": {upgrade}")?;
                 if upgrade.done() < upgrade.parts.len() {
                     for part in &upgrade.parts {
-                        write!(f, "\n  {}", redact::text(&part.to_string()))?;
+                        write!(f, "\n  {part}")?;
                     }
                 }
             }

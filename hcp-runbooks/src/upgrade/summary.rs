@@ -4,7 +4,6 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use serde::{Deserialize, Serialize};
 
 use super::plan::{ClusterPlan, Standing, UpgradePlan};
-use crate::internal::redact;
 
 /// With these limits, the status of any fleet stays far below the size limit of an object.
 const MAX_CLUSTERS: usize = 100;
@@ -99,5 +98,5 @@ pub(super) fn message(own: &ClusterPlan) -> String {
         }
         _ => own.standing.to_string(),
     };
-    redact::text(&text).chars().take(MAX_MESSAGE_CHARS).collect()
+    text.chars().take(MAX_MESSAGE_CHARS).collect()
 }

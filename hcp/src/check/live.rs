@@ -44,15 +44,15 @@ pub enum CheckError {
 impl CheckError {
     fn of_reading(what: impl Into<String>) -> impl FnOnce(kube::Error) -> Self {
         let what = what.into();
-        |cause| Self::Read { what, cause: Box::new(cause) }
+        |cause| Self::Read { what, cause: Box::new(hcp_core::kube_error::redacted(cause)) }
     }
 }
 
 impl super::Checks {
-    /// Names something that could not be read. Servers may repeat a secret in their messages.
+    /// Names something that could not be read.
     fn not_checked(&mut self, what: &str, error: &(dyn std::error::Error + 'static)) {
         let cause = crate::causes::causes(error);
-        let line = format!("not checked: {what}: {}", crate::dump::redact::text(&cause));
+        let line = format!("not checked: {what}: {cause}");
         self.unreadable.push(hcp_core::Printable::new(&line).to_string());
     }
 }

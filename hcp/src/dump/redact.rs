@@ -16,5 +16,5 @@
 //! assert_eq!(text, "cannot reach https://<redacted>@db:5432/prod");
 //! ```
 
-pub use hcp_runbooks::internal::redact::{LogRedactor, object, text};
-pub(super) use hcp_runbooks::internal::redact::{REDACTED, is_random, is_secret_name, settings};
+pub use hcp_core::redact::{LogRedactor, object, text};
+pub(super) use hcp_core::redact::{REDACTED, is_random, is_secret_name, settings};

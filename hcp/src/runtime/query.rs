@@ -247,7 +247,7 @@ impl StatusQuery {
         };
         let failed = |error| StatusError::Api {
             resource: K::plural(&()).into_owned(),
-            source: Box::new(error),
+            source: Box::new(kube_error::redacted(error)),
         };
         list_in_pages(&api, chosen, Some).await.map_err(failed)
     }

@@ -53,6 +53,6 @@ pub enum ScaleError {
 
 impl ScaleError {
     pub(super) fn request(action: String) -> impl FnOnce(kube::Error) -> Self {
-        move |cause| Self::Request { action, cause: cause.into() }
+        move |cause| Self::Request { action, cause: hcp_core::kube_error::redacted(cause).into() }
     }
 }

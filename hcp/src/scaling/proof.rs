@@ -15,7 +15,6 @@ use kube::api::DynamicObject;
 use serde::Serialize;
 
 use super::plan::{PoolChange, Size};
-use crate::pool_diagnosis::redacted;
 
 /// The state of all pools of a plan.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -86,7 +85,7 @@ impl PoolChange {
         if pool.spec.platform.kind == PlatformType::None {
             return Standing::NoMachines;
         }
-        let mut diagnosis = redacted(diagnose(pool, seen, now));
+        let mut diagnosis = diagnose(pool, seen, now);
         if let Some(unread) = diagnosis.unchecked.iter().find(|gap| gap.part == Part::Machines) {
             return Standing::Unread { why: unread.why.clone() };
         }

@@ -93,7 +93,7 @@ impl PayloadQuery {
     async fn fetch_in(&self, client: &Client, namespace: String) -> Result<Payloads, PayloadError> {
         let found = find_targets(client, &namespace).await.map_err(|error| PayloadError::Read {
             namespace: namespace.clone(),
-            source: Box::new(error),
+            source: Box::new(hcp_core::kube_error::redacted(error)),
         })?;
         if found.is_empty() {
             return Err(PayloadError::NoMonitors(namespace));

@@ -128,7 +128,7 @@ impl WaitError {
 
 impl PauseError {
     pub(super) fn api(action: impl Into<String>, cause: ::kube::Error) -> Self {
-        Self::Api { action: action.into(), cause: Box::new(cause) }
+        Self::Api { action: action.into(), cause: Box::new(crate::kube_error::redacted(cause)) }
     }
 
     /// Adds the objects that were changed before the error.

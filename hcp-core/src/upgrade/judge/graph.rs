@@ -3,6 +3,7 @@
 use serde::Deserialize as _;
 
 use super::{Judge, State};
+use crate::redact;
 use crate::upgrade::risk::{Exposure, Exposures, Risk, condition, conditional_updates};
 use crate::upgrade::rollout::is_same;
 use crate::upgrade::{Release, UpdateGraph, UpgradeRule};
@@ -66,7 +67,8 @@ impl Judge<'_> {
     }
 
     fn check_risk(&mut self, risk: &Risk, exposure: Exposure, to: ReleaseVersion) {
-        let Risk { name, url, message, .. } = risk.clone();
+        let name = risk.name.clone();
+        let [url, message] = [&risk.url, &risk.message].map(|text| redact::text(text).into_owned());
         let message = message.split_whitespace().collect::<Vec<_>>().join(" ");
         let rule = match exposure {
             Exposure::NotExposed => return,
@@ -91,13 +93,16 @@ impl Judge<'_> {
             _ => Severity::Warning,
         };
         let path = || JsonPath::fields("status.version.conditionalUpdates");
-        let rule = |message| UpgradeRule::KnownRisk { version: to.clone(), message };
+        let rule = |message: &str| UpgradeRule::KnownRisk {
+            version: to.clone(),
+            message: redact::text(message).into_owned(),
+        };
         let exposures = Exposures::of(Some(status));
         let mut risks = Vec::<Risk>::deserialize(&update["risks"]).unwrap_or_default();
         risks.retain(|risk| exposures.to(risk) != Exposure::NotExposed);
         if risks.is_empty() {
             let message = recommended["message"].as_str().unwrap_or_default();
-            self.add(severity, path(), rule(message.to_owned()));
+            self.add(severity, path(), rule(message));
         }
         let listed = self.subject.graph.map(|graph| graph.risks(state.release.version(), to));
         risks.retain(|risk| listed.iter().flatten().all(|known| known.name != risk.name));
@@ -105,7 +110,7 @@ impl Judge<'_> {
             let doubt =
                 if exposures.to(risk) == Exposure::Exposed { "" } else { " (not evaluated)" };
             let message = format!("{name}{doubt}: {message} {url}");
-            self.add(self.unless_accepted(risk, severity), path(), rule(message));
+            self.add(self.unless_accepted(risk, severity), path(), rule(&message));
         }
     }
 

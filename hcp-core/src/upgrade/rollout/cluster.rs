@@ -199,6 +199,10 @@ impl<'a> Facts<'a> {
     }
 
     pub(super) fn state(&self, policy: &RolloutPolicy, now: Timestamp) -> RolloutState {
+        self.judge(policy, now).redacted()
+    }
+
+    fn judge(&self, policy: &RolloutPolicy, now: Timestamp) -> RolloutState {
         if self.cluster.metadata.deletion_timestamp.is_some() {
             return RolloutState::Deleting;
         }
@@ -359,7 +363,7 @@ impl<'a> Facts<'a> {
             Check::NewestIsSpec | Check::NewestCompleted => describe_entry(self.newest()),
             Check::ReleaseAccepted => {
                 let condition = self.conditions.find(CLUSTER_VERSION_RELEASE_ACCEPTED);
-                let message = condition.map_or("", Condition::message);
+                let message = condition.map(Condition::redacted_message).unwrap_or_default();
                 format!("{}: {message}", conditions(&[CLUSTER_VERSION_RELEASE_ACCEPTED]))
             }
             Check::ClusterVersionSettled => conditions(&[CLUSTER_VERSION_PROGRESSING]),

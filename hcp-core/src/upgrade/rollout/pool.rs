@@ -154,6 +154,10 @@ impl<'a> Facts<'a> {
     }
 
     pub(super) fn state(&self, policy: &RolloutPolicy, now: Timestamp) -> RolloutState {
+        self.judge(policy, now).redacted()
+    }
+
+    fn judge(&self, policy: &RolloutPolicy, now: Timestamp) -> RolloutState {
         if self.pool.metadata.deletion_timestamp.is_some() {
             return RolloutState::Deleting;
         }
@@ -220,8 +224,8 @@ impl<'a> Facts<'a> {
             ),
             Check::ImageValid => {
                 let found = self.conditions.find(VALID_RELEASE_IMAGE);
-                let (image, message) =
-                    (&self.pool.spec.release.image, found.map_or("", Condition::message));
+                let image = &self.pool.spec.release.image;
+                let message = found.map(Condition::redacted_message).unwrap_or_default();
                 format!("{}; spec {image}; {message}", condition(VALID_RELEASE_IMAGE))
             }
             Check::VersionReached => {

@@ -19,7 +19,7 @@ pub struct Rollout {
     pub evidence: Vec<Evidence>,
 }
 
-/// The state of a rollout.
+/// The state of a rollout. Secrets in the messages of its conditions are redacted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(tag = "state", rename_all = "kebab-case")]
 #[non_exhaustive]
@@ -171,6 +171,19 @@ impl Rollout {
 }
 
 impl RolloutState {
+    /// Removes the secrets from the copy of the condition.
+    pub(super) fn redacted(mut self) -> Self {
+        if let Self::Refused(cause)
+        | Self::Failed(cause)
+        | Self::Unhealthy(cause)
+        | Self::Stuck(Stuck { why: Some(cause), .. }) = &mut self
+            && cause.message.is_some()
+        {
+            cause.message = Some(cause.redacted_message().into_owned());
+        }
+        self
+    }
+
     /// Returns `true` if the rollout is complete and everything is healthy.
     #[must_use]
     pub const fn is_finished(&self) -> bool {

@@ -157,9 +157,19 @@ fn pool(connector: &HttpsConnector<Route>) -> Client<HttpsConnector<Route>, Send
     Client::builder(TokioExecutor::new()).build(connector.clone())
 }
 
-/// Returns `true` if requests can be sent to this URL. `object_store` uses both parsers, and panics if one fails.
-pub(in crate::backup) fn is_url(url: &str) -> bool {
-    url.contains("://") && url.parse::<Uri>().is_ok() && url.parse::<Url>().is_ok()
+/// Refuses a URL to which no request can be sent. The error does not repeat the URL.
+pub(in crate::backup) fn check_endpoint(url: &str) -> Result<(), BackupError> {
+    let problem = if url.contains('@') {
+        "the endpoint has a user or a password; write https://HOST, and give the credentials in the variables of the cloud, such as AWS_ACCESS_KEY_ID"
+    } else if !url.contains("://") {
+        "the endpoint has no scheme; write https://HOST"
+    } else if url.parse::<Uri>().is_err() || url.parse::<Url>().is_err() {
+        // `object_store` uses both parsers, and panics if one fails.
+        "the endpoint is malformed; write https://HOST, and check its host and port"
+    } else {
+        return Ok(());
+    };
+    Err(BackupError::Config(problem.to_owned()))
 }
 
 fn causes<'a>(error: &'a (dyn Error + 'static)) -> impl Iterator<Item = &'a (dyn Error + 'static)> {

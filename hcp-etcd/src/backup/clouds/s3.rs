@@ -10,7 +10,7 @@ use rustls::ClientConfig;
 use crate::grpc::Secret;
 
 use super::environment::Environment;
-use super::http::{Http, is_url};
+use super::http::{Http, check_endpoint};
 use super::profile::Profile;
 use super::retries::quick_retries;
 use crate::backup::BackupError;
@@ -170,9 +170,8 @@ impl S3Config {
 
     /// Returns the endpoint with the bucket in its host name, unless the bucket belongs into the path.
     fn with_bucket(&self, endpoint: &str, in_path: bool) -> Result<String, BackupError> {
-        let (scheme, host) = endpoint.split_once("://").ok_or_else(|| {
-            BackupError::Config(format!("the endpoint {endpoint} has no scheme; write https://…"))
-        })?;
+        check_endpoint(endpoint)?;
+        let (scheme, host) = endpoint.split_once("://").unwrap_or_default();
         let url = if in_path {
             endpoint.to_owned()
         } else if host.contains('/') {
@@ -183,10 +182,7 @@ impl S3Config {
         } else {
             format!("{scheme}://{}.{host}", self.bucket)
         };
-        if !is_url(&url) {
-            let problem = "the endpoint is malformed; check its host and port";
-            return Err(BackupError::Config(problem.to_owned()));
-        }
+        check_endpoint(&url)?;
         Ok(url)
     }
 }

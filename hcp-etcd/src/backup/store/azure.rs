@@ -8,7 +8,7 @@ use rustls::ClientConfig;
 use crate::grpc::Secret;
 
 use crate::backup::clouds::environment::Environment;
-use crate::backup::clouds::http::{Http, is_url};
+use crate::backup::clouds::http::{Http, check_endpoint};
 use crate::backup::clouds::retries::quick_retries;
 use crate::backup::{BackupError, BackupStore};
 
@@ -65,10 +65,8 @@ impl BackupStore {
                 "the account or the container is malformed; write only its name".to_owned(),
             ));
         }
-        if builder.get_config_value(&AzureConfigKey::Endpoint).is_some_and(|url| !is_url(&url)) {
-            return Err(BackupError::Config(
-                "the endpoint is malformed; write https://HOST".to_owned(),
-            ));
+        if let Some(url) = builder.get_config_value(&AzureConfigKey::Endpoint) {
+            check_endpoint(&url)?;
         }
         let http = Http::new(config.tls.as_deref(), None, &Environment::of_process())?;
         let built = builder

@@ -13,7 +13,7 @@ use rustls::ClientConfig;
 use crate::grpc::Secret;
 
 use crate::backup::clouds::environment::Environment;
-use crate::backup::clouds::http::{Http, is_url};
+use crate::backup::clouds::http::{Http, check_endpoint};
 use crate::backup::clouds::retries::quick_retries;
 use crate::backup::{BackupError, BackupStore};
 
@@ -72,8 +72,8 @@ impl BackupStore {
         if config.bucket.is_empty() || !config.bucket.bytes().all(is_allowed) {
             return Err(refused("the bucket is malformed; write only its name, without gs://"));
         }
-        if builder.get_config_value(&GoogleConfigKey::BaseUrl).is_some_and(|url| !is_url(&url)) {
-            return Err(refused("the endpoint is malformed; write https://HOST"));
+        if let Some(url) = builder.get_config_value(&GoogleConfigKey::BaseUrl) {
+            check_endpoint(&url)?;
         }
         let http = Http::new(config.tls.as_deref(), None, &Environment::of_process())?;
         builder = builder.with_bucket_name(&config.bucket).with_retry(quick_retries());

@@ -7,6 +7,7 @@ use std::time::Duration;
 use std::{io, iter};
 
 use futures_util::{StreamExt as _, TryStreamExt, stream};
+use hcp_core::redact;
 use jiff::Timestamp;
 use object_store::path::Path;
 use object_store::{Error, ObjectMeta, ObjectStoreExt, PutMode, PutPayload};
@@ -238,7 +239,8 @@ pub(super) fn written_at(object: &ObjectMeta) -> Timestamp {
 }
 
 pub(super) fn failed(action: &'static str, object: &Path, error: &Error) -> BackupError {
-    let reason = reason(&error.to_string()).replace(char::is_control, " ") + verdict(error);
+    let reason =
+        reason(&redact::text(&error.to_string())).replace(char::is_control, " ") + verdict(error);
     BackupError::Store { action, object: object.to_string(), reason }
 }
 

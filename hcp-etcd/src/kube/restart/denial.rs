@@ -1,5 +1,7 @@
 //! The answers of admission to the dry run of a pod.
 
+use hcp_core::redact;
+
 /// A pod that the API server would not create.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Denial {
@@ -55,9 +57,9 @@ impl Denial {
     }
 }
 
-/// Returns the words of another program as one line of limited length.
+/// Returns the words of another program as one line of limited length, without secrets.
 pub fn one_line(text: &str) -> String {
-    let line = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    let line = redact::text(text).split_whitespace().collect::<Vec<_>>().join(" ");
     let end = if line.chars().nth(800).is_some() { "…" } else { "" };
     let mut printable = String::new();
     for char in line.chars().take(800) {

@@ -17,7 +17,7 @@ pub struct Reason {
     pub id: &'static str,
     /// The object to look at, such as `NodePool workers on the source`.
     pub place: String,
-    /// The cause, as a sentence that can be read without the place.
+    /// The cause, as a sentence that can be read without the place. Secrets are redacted.
     pub problem: String,
     /// The way out. Each refusal has one. A wait has none if it usually ends by itself.
     pub remedy: Option<String>,
@@ -91,7 +91,7 @@ macro_rules! reasons {
                     $(Self::$variant $({ $($field),* })? => $crate::runbooks::Reason {
                         id: $id,
                         place: format!($place),
-                        problem: format!($problem),
+                        problem: hcp_core::redact::text(&format!($problem)).into_owned(),
                         remedy: reasons!(@text $($remedy)?),
                         details: reasons!(@details $($details)?; $($commands)?),
                         next: reasons!(@next $($next)?),

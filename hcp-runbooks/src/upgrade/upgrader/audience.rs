@@ -7,7 +7,6 @@ use hcp_core::upgrade::Cluster;
 use hcp_nodepool::kube::diagnose;
 use kube::Client;
 
-use crate::pool_diagnosis::redacted;
 use crate::upgrade::error::UpgradeError;
 use crate::upgrade::gitops::GitPatch;
 use crate::upgrade::plan::{ClusterPlan, Standing, UpgradePlan};
@@ -37,7 +36,7 @@ impl Audience<'_> {
             let pool =
                 clusters[cluster].node_pools.iter().find(|pool| pool.metadata.name == *node_pool);
             let diagnosis = match pool {
-                Some(pool) => Some(redacted(diagnose(client, None, pool, now).await)),
+                Some(pool) => Some(diagnose(client, None, pool, now).await),
                 None => None,
             };
             if let Standing::Failed { .. } = standing {

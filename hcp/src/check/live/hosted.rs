@@ -11,7 +11,6 @@ use serde_json::{Value, from_str, from_value};
 use super::read::{Resource, core, is_not_found, name};
 use crate::check::pools::object_name;
 use crate::check::{CheckRule, Checks, Fact, sriov};
-use crate::dump::redact;
 
 const TUNING_NAMESPACE: &str = "openshift-cluster-node-tuning-operator";
 const NODES: Resource = core("Node", "nodes");
@@ -46,7 +45,7 @@ pub(super) async fn check_profiles(
     let profiles = all(PROFILES, hosted, TUNING_NAMESPACE).await?;
     for (pool, tuning) in pools {
         let found = tuning.check_applied(pool, &nodes, &profiles);
-        checks.add_redacted("profiles of nodes", found.findings.findings);
+        checks.add("profiles of nodes", found.findings.findings);
         let object = object_name(pool);
         checks.facts.push(Fact::Applied { object, applied: found.applied, nodes: found.nodes });
     }
@@ -81,7 +80,7 @@ pub(super) async fn check_sriov(checks: &mut Checks, hosted: &Client) -> Result<
         }
         (false, _) => {}
     }
-    checks.add_redacted(sriov::SUBJECT, report.findings);
+    checks.add(sriov::SUBJECT, report.findings);
     Ok(())
 }
 
@@ -90,16 +89,5 @@ async fn all(resource: Resource, client: &Client, namespace: &str) -> Result<Vec
     match resource.list(client, Some(namespace), Some).await {
         Err(error) if is_not_found(&error) => Ok(Vec::new()),
         other => other,
-    }
-}
-
-impl Checks {
-    /// Adds findings with the messages of daemons, which may repeat a secret.
-    fn add_redacted<R: Rule>(&mut self, subject: &'static str, findings: Vec<Finding<R>>) {
-        let first = self.findings.len();
-        self.add(subject, findings);
-        for row in &mut self.findings[first..] {
-            row.message = redact::text(&row.message).into_owned();
-        }
     }
 }

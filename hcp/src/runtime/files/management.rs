@@ -15,7 +15,6 @@ use super::side::{LACKING, Side, lacking, typed};
 use crate::incidents::evidence::Warnings;
 use crate::incidents::placement::Nodes;
 use crate::incidents::words::{condition, some_of, text, time};
-use crate::pool_diagnosis::redacted;
 use crate::runtime::cluster::Cluster;
 use crate::runtime::status::fleet::{NotablePods, Surroundings};
 use crate::runtime::status::observation::Details;
@@ -150,7 +149,7 @@ fn diagnose_pools(
     };
     let pools =
         seen.pools.iter().filter(|pool| waiting.iter().any(|own| own.name == pool.name_any()));
-    pools.map(|pool| (pool.name_any(), redacted(diagnosis::diagnose(pool, &found, now)))).collect()
+    pools.map(|pool| (pool.name_any(), diagnosis::diagnose(pool, &found, now))).collect()
 }
 
 fn of_lone_pool(
@@ -164,7 +163,7 @@ fn of_lone_pool(
         &pool.spec.cluster_name,
     );
     let stuck = machines(side, &Side::default(), &plane, unreadable).and_then(|found| {
-        Problem::of_pool(&pool.name_any(), &redacted(diagnosis::diagnose(pool, &found, now)))
+        Problem::of_pool(&pool.name_any(), &diagnosis::diagnose(pool, &found, now))
     });
     stuck.into_iter().chain(objects::of_lone_pool(pool, now)).collect()
 }

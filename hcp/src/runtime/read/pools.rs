@@ -13,7 +13,6 @@ use kube::{Client, ResourceExt as _};
 use tokio::time::timeout;
 
 use super::hosted::connect;
-use crate::pool_diagnosis::redacted;
 use crate::runtime::cluster::id;
 use crate::runtime::status::{PoolStatus, Seen};
 
@@ -74,5 +73,5 @@ async fn read(management: &Client, hosted: &Seen<Client>, pools: &[&NodePool]) -
 }
 
 fn conclude(pool: &NodePool, seen: &Observation) -> Diagnosis {
-    redacted(diagnose(pool, seen, SystemClock.now()))
+    diagnose(pool, seen, SystemClock.now())
 }

@@ -28,7 +28,6 @@ use super::work::{
     Activity, Work, deleted_at, edited_at, has_other_size, has_served, installed, ready_nodes,
 };
 use crate::NextAction;
-use crate::dump::redact;
 use crate::incidents::words::{control_plane_of, missing_object, quote};
 use crate::incidents::{ObjectName, Reason};
 use crate::run_id::RUN;
@@ -191,7 +190,7 @@ impl<'a> ClusterView<'a> {
 
     pub(super) fn notices(&self) -> Vec<StatusNotice> {
         let advice = self.cluster.conditions().iter().filter(|condition| is_advice(condition));
-        let line = |condition: &Condition| quote(&redact::text(&condition.to_string()));
+        let line = |condition: &Condition| quote(&condition.to_string());
         let advice = advice.map(|condition| StatusNotice::new("advice", &line(condition)));
         let open =
             self.open_stage().map(|stage| format!("the installation waits: {}", line(stage)));
@@ -245,8 +244,9 @@ impl<'a> ClusterView<'a> {
             .map(|(pool, _)| Problem::finding(scope_of(pool), IGNORED).since(edited_at(*pool)));
         let stalled = self.pools.iter().filter_map(|(pool, _)| {
             let condition = find(pool.conditions(), STALLED)?;
-            (condition.status != ConditionStatus::False)
-                .then(|| Problem::condition(scope_of(pool), condition, condition.message()))
+            (condition.status != ConditionStatus::False).then(|| {
+                Problem::condition(scope_of(pool), condition, condition.redacted_message())
+            })
         });
         own.into_iter().chain(failed).chain(ignored).chain(stalled).collect()
     }

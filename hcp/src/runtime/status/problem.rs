@@ -131,7 +131,7 @@ impl Problem {
     pub(crate) fn condition(scope: Scope, condition: &Condition, text: impl Into<String>) -> Self {
         let kind = ProblemKind::Condition {
             kind: condition.kind.clone(),
-            message: condition.message().to_owned(),
+            message: condition.redacted_message().into_owned(),
         };
         // The operator renews the time of this condition with each attempt.
         let since = condition.since().filter(|_| condition.kind != RECONCILIATION_SUCCEEDED);
@@ -315,7 +315,7 @@ impl Problem {
         messages.sort_by_key(|message| Reverse(message.len()));
         for message in messages {
             let Some((before, after)) = text.split_once(message) else { continue };
-            let line = quote(&redact::text(message));
+            let line = quote(message);
             let again = if message.len() > REPEATABLE { "(as above)" } else { &line };
             text = format!("{before}{line}{}", after.replace(message, again));
         }

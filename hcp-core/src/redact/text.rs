@@ -1,27 +1,18 @@
-//! Removes secrets from objects, texts and logs. `hcp::dump::redact` is the public part.
+//! Finds secrets in a text, by their names and their forms.
 
 use std::borrow::Cow;
+use std::net::Ipv6Addr;
 use std::sync::LazyLock;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use hcp_core::input::{Input, InputError};
-use hcp_core::yaml;
 use percent_encoding::percent_decode_str;
 use regex::{Captures, Regex};
-use serde_json::{Map, Value};
 
 /// The text in place of a secret.
 pub const REDACTED: &str = "<redacted>";
-/// The same in base64, for fields that other tools decode.
-const REDACTED_BASE64: &str = "PHJlZGFjdGVkPg==";
-/// The annotation in which `kubectl apply` repeats the whole object.
-const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
-/// The number of lines without base64 after which a private key has ended, even if its last line is missing. An encrypted key has three
-/// such lines at its beginning.
-const PATIENCE: u8 = 4;
 /// The number of documents or encodings in each other that are read. Hostile input must not exhaust the stack or the time.
-const DEPTH: u8 = 4;
+pub(super) const DEPTH: u8 = 4;
 
 /// An expression, and the function that replaces its matches.
 type Rule = (Regex, fn(&Captures<'_>) -> String);
@@ -56,7 +47,7 @@ static ASSIGNMENT: LazyLock<Regex> = LazyLock::new(|| {
 });
 
 /// A flag of a command, or a word of a language without separators, and the secret after it.
-static FLAG: LazyLock<Regex> = LazyLock::new(|| {
+pub(super) static FLAG: LazyLock<Regex> = LazyLock::new(|| {
     regex(
         r#"(?ix)
         ( (?: ^ | [\s"'] ) (?:
@@ -70,7 +61,7 @@ static FLAG: LazyLock<Regex> = LazyLock::new(|| {
 });
 
 /// A command with a short flag for a secret. In other commands, these flags have other meanings.
-static SHORT_FLAG: LazyLock<Regex> = LazyLock::new(|| {
+pub(super) static SHORT_FLAG: LazyLock<Regex> = LazyLock::new(|| {
     regex(&format!(
         r"(?x) ( \b (?: (?:login|mysql\w*|sshpass) (?: \s (?: [^\n;|&] | \\\n )*? )? \s -p | redis-cli [^\n;|&]*? \s -a ) [\ =]* ) ( {VALUE} )"
     ))
@@ -85,7 +76,7 @@ static SECRET: LazyLock<[Regex; 2]> = LazyLock::new(|| {
 });
 
 /// The type and the data of a `Secret` in YAML.
-static TEMPLATE: LazyLock<Regex> = LazyLock::new(|| {
+pub(super) static TEMPLATE: LazyLock<Regex> = LazyLock::new(|| {
     let (kind, data) = (r#"\bkind: *["']?Secret\b"#, r"\b(?:data|stringData):");
     regex(&format!("(?s){kind}.*{data}|{data}.*{kind}"))
 });
@@ -103,6 +94,8 @@ static RULES: LazyLock<[Rule; 19]> = LazyLock::new(|| {
         | \$(?:2[aby]|[156y]|apr1)\$[^\s"':]{20,}"#;
     // Go refuses a URL with a slash in the password, and repeats the URL in the error. A port has only digits before a slash.
     let user = r#"(?x) :// (?: <redacted> )? (?: [^\s/"'<>\\]+ | [^\s/:"'<>\\]* : \d* [^\s/"'<>\\\d] (?: [^\s"'<>\\] | \b'\b )* ) @"#;
+    let invalid_part = r#"(?x)
+        ( (?: \bparse\ \\*"[^"]*":\ )? \binvalid\ (?: port\ \\*": | URL\ escape\ \\*" ) ) ( [^"\\]+ )"#;
     let header = r#"(?ix)
         \b( bearer | basic | authorization \\*["']? \s* [:=] \s* \[? \\*["']? [\w-]+ )
         ( (?:\s|%20)+ ) ( [\w.~+/=-]{8,} )"#;
@@ -125,9 +118,14 @@ static RULES: LazyLock<[Rule; 19]> = LazyLock::new(|| {
         (regex(known_tokens), |_| REDACTED.to_owned()),
         // Go refuses a URL whose password has a special character. The error repeats parts of the password, also without the `@`.
         (regex(r#"(\bparse \\*"\w+://[^:/"]*:)[^"]*?((?:@[^"@]*?)?\\*": )"#), |found| {
+            if names_ipv6_address(&found[0]) {
+                return found[0].to_owned();
+            }
             format!("{}{REDACTED}{}", &found[1], &found[2])
         }),
-        (regex(r#"(\binvalid (?:port \\*":|URL escape \\*"))([^"\\]+)"#), second),
+        (regex(invalid_part), |found| {
+            if names_ipv6_address(&found[1]) { found[0].to_owned() } else { second(found) }
+        }),
         (regex(user), |_| format!("://{REDACTED}@")),
         // The address of a database as MySQL's drivers write it.
         (regex(r#":[^\s:"']+@(tcp|unix)\("#), |found| format!(":{REDACTED}@{}(", &found[1])),
@@ -161,168 +159,40 @@ static RULES: LazyLock<[Rule; 19]> = LazyLock::new(|| {
     ]
 });
 
-/// Removes the secrets of an object of the Kubernetes API. The names and the types of `Secret`s stay, and so do their keys.
-pub fn object(object: &mut Value) {
-    nested(object, 0);
-}
-
-/// Redacts a value inside of `depth` documents, each of which is a text in another one.
-fn nested(object: &mut Value, depth: u8) {
-    match object {
-        Value::Object(fields) => redact_fields(fields, depth),
-        Value::Array(items) => {
-            hide_in_command(items);
-            // A flag and its value can be separate arguments.
-            for place in 1..items.len() {
-                let [flag, value] = [place - 1, place].map(|at| items[at].as_str().unwrap_or("-"));
-                if !flag.starts_with('-') || value.starts_with('-') {
-                    continue;
-                }
-                let both = format!("{flag} {value}");
-                if is_secret_name(flag) || FLAG.find(&both).is_some_and(|it| it.start() == 0) {
-                    hide(&mut items[place]);
-                }
-            }
-            for item in items {
-                nested(item, depth);
-            }
-        }
-        Value::String(value) => {
-            if let Some(clean) = document(value, depth) {
-                *value = clean;
-            }
-        }
-        _ => {}
-    }
-}
-
-/// Replaces arguments that are secrets because of an earlier word of their command, as in `["redis-cli", "-a", "…"]`.
-fn hide_in_command(items: &mut [Value]) {
-    let Some(words) = items.iter().map(Value::as_str).collect::<Option<Vec<_>>>() else { return };
-    let command = words.join(" ");
-    let mut matches =
-        SHORT_FLAG.captures_iter(&command).filter_map(|it| Some(it.get(1)?.range())).peekable();
-    let mut start = 0;
-    for item in items {
-        let end = start + item.as_str().map_or(0, str::len);
-        while let Some(before_secret) = matches.next_if(|it| it.end < end) {
-            if before_secret.start < start {
-                hide(item);
-            }
-        }
-        start = end + 1;
-    }
-}
-
-fn redact_fields(fields: &mut Map<String, Value>, depth: u8) {
-    fields.remove(LAST_APPLIED);
-    fields.remove("managedFields");
-    let opaque: &[&str] = match fields.get("kind").and_then(Value::as_str) {
-        Some("Secret") => &["data", "stringData"],
-        Some("ConfigMap") => &["binaryData"],
-        _ => &[],
-    };
-    if opaque.contains(&"data")
-        && let Some(annotations) =
-            fields.get_mut("metadata").and_then(|it| it.get_mut("annotations"))
-    {
-        // Tools such as kapp and kopf repeat the data there, each in its own encoding.
-        for (key, value) in annotations.as_object_mut().into_iter().flatten() {
-            let domain = key.split('/').next().unwrap_or_default();
-            let is_free_text = key.ends_with("/change-cause") || key.ends_with("/description");
-            if is_free_text
-                || !["kubernetes.io", "openshift.io"].iter().any(|it| domain.ends_with(it))
-            {
-                hide(value);
-            }
-        }
-    }
-    // Environment variables, and other lists of names and values.
-    let text = |key| fields.get(key).and_then(Value::as_str).unwrap_or_default();
-    let is_secret_pair = ["name", "key"].into_iter().any(|key| is_secret_name(text(key)))
-        || is_random(text("value"));
-    for (key, value) in fields {
-        if opaque.contains(&key.as_str()) {
-            match value {
-                Value::Object(data) => {
-                    data.values_mut().for_each(|value| *value = REDACTED_BASE64.into());
-                }
-                _ => *value = Value::Null,
-            }
-            continue;
-        }
-        if is_secret_name(key) || (is_secret_pair && matches!(&**key, "value" | "default")) {
-            hide(value);
-            if ["passwords", "apiKeys"].iter().any(|plural| key.ends_with(plural)) {
-                value.as_object_mut().into_iter().flat_map(Map::values_mut).for_each(hide);
-            }
-        }
-        if !is_config_hash(key, value) {
-            nested(value, depth);
-        }
-    }
-}
-
-/// Returns `true` for the annotation that explains why HyperShift has restarted a pod. It joins many short hashes, and so looks like a key.
-fn is_config_hash(key: &str, value: &Value) -> bool {
-    key.ends_with("hypershift.openshift.io/config-hash")
-        && value.as_str().is_some_and(|text| text.bytes().all(|byte| byte.is_ascii_hexdigit()))
-}
-
-/// Replaces a value, or the values of a list. Of an object, only the field `value` is replaced. All others refer to a secret.
-fn hide(value: &mut Value) {
-    match value {
-        Value::Array(items) => items.iter_mut().for_each(hide),
-        Value::Object(fields) => fields.get_mut("value").into_iter().for_each(hide),
-        Value::String(text) if text.is_empty() => {}
-        Value::String(_) | Value::Number(_) => *value = REDACTED.into(),
-        _ => {}
-    }
-}
-
-/// Redacts a field of an object. If it contains JSON or YAML, the rules for objects apply to that. Returns `None` if it has no secrets.
-fn document(value: &str, depth: u8) -> Option<String> {
-    if depth > DEPTH {
-        return Some(REDACTED.to_owned());
-    }
-    let is_json = value.trim_start().starts_with(['{', '[']);
-    if (is_json || value.contains('\n'))
-        && let Ok(documents) = read_yaml(value)
-        && documents.iter().any(|document| document.is_object() || document.is_array())
-    {
-        let mut clean = documents.clone();
-        for document in &mut clean {
-            nested(document, depth + 1);
-        }
-        if clean != documents {
-            let written = match &*clean {
-                [document] if is_json => serde_json::to_string(document).ok(),
-                _ => write_yaml(&clean),
-            };
-            return Some(written.map_or_else(|| REDACTED.to_owned(), |it| text(&it).into_owned()));
-        }
-    }
-    // The template of a `Secret` is not valid YAML, so the rules for objects cannot find its data.
-    if TEMPLATE.is_match(value) {
-        return Some(REDACTED.to_owned());
-    }
-    let clean = text(value);
-    (clean != value).then(|| clean.into_owned())
-}
-
-fn read_yaml(text: &str) -> Result<Vec<Value>, InputError> {
-    Input::from_text(text).documents().map(|document| document?.to_json()).collect()
-}
-
-fn write_yaml(documents: &[Value]) -> Option<String> {
-    let texts: Result<Vec<_>, _> = documents.iter().map(yaml::to_string).collect();
-    Some(texts.ok()?.join("---\n"))
-}
-
 /// Removes the secrets of a text, such as a message.
 #[must_use]
 pub fn text(text: &str) -> Cow<'_, str> {
     decoded_text(text, 0)
+}
+
+/// Removes only the passwords and tokens in the URLs of a text. All other words stay, so this suits
+/// a sentence of your own, or a value that the user has written.
+#[must_use]
+pub fn urls(text: &str) -> Cow<'_, str> {
+    let words = text.split_inclusive(char::is_whitespace);
+    if !words.clone().any(may_have_login) {
+        return Cow::Borrowed(text);
+    }
+    let clean = |word| if may_have_login(word) { self::text(word) } else { Cow::Borrowed(word) };
+    Cow::Owned(words.map(clean).collect())
+}
+
+fn may_have_login(word: &str) -> bool {
+    if let Some((_, address)) = word.split_once("://") {
+        return address.contains(['@', '?', '#']);
+    }
+    // The address of a proxy needs no scheme. An image with a tag and a digest looks similar.
+    let (login, host) = word.split_once('@').unwrap_or_default();
+    login.contains(':') && !host.starts_with("sha256:")
+}
+
+/// Returns `true` if the URL in an error of Go has no user, and an IPv6 address without brackets.
+fn names_ipv6_address(error: &str) -> bool {
+    let Some((_, url)) = error.split_once("://") else { return false };
+    let authority = url.split(['/', '"', '\\']).next().unwrap_or_default();
+    let (host, port) = authority.rsplit_once(':').unwrap_or_default();
+    let is_address = |text: &str| text.parse::<Ipv6Addr>().is_ok();
+    !url.contains('@') && (is_address(authority) || is_address(host) && port.parse::<u16>().is_ok())
 }
 
 /// Redacts a text that was decoded `depth` times.
@@ -367,74 +237,8 @@ pub fn settings<'a>(file: &'a str) -> impl Iterator<Item = &'a str> {
     values.map(|it| it.trim_start_matches(['|', '>', '-']).trim().trim_matches(['"', '\'']))
 }
 
-/// Removes the secrets of a log, line by line. It remembers whether a private key has begun.
-#[derive(Clone, Debug, Default)]
-pub struct LogRedactor {
-    /// There were lines already. The first line can be the rest of a private key.
-    started: bool,
-    /// The number of lines that may still belong to a private key.
-    inside: u8,
-    /// The last line has named a secret variable.
-    value_follows: bool,
-    /// The indentation of a line that has opened a block with secrets, in YAML or JSON.
-    block: Option<usize>,
-}
-
-impl LogRedactor {
-    /// Returns the next line without its secrets.
-    pub fn line<'a>(&mut self, line: &'a str) -> Cow<'a, str> {
-        static TIME: LazyLock<Regex> = LazyLock::new(|| regex(r"^\d{4}-\d\d-\d\dT[\d:.Z+-]+ "));
-        let (time, message) = line.split_at(TIME.find(line).map_or(0, |time| time.end()));
-        let is_secret = [self.is_in_key(message), self.is_in_document(message)].contains(&true);
-        let clean = if is_secret { Cow::Borrowed(REDACTED) } else { text(message) };
-        if clean == message { Cow::Borrowed(line) } else { Cow::Owned(format!("{time}{clean}")) }
-    }
-
-    /// Returns `true` if earlier lines of YAML or JSON show that this one has a secret.
-    fn is_in_document(&mut self, line: &str) -> bool {
-        let indent = line.len() - line.trim_start().len();
-        if self.block.is_some_and(|block| {
-            indent > block
-                || indent == line.len()
-                || indent == block && line[indent..].starts_with("- ")
-        }) {
-            return true;
-        }
-        let (key, value) = line.split_once(':').unwrap_or_default();
-        let [key, value] =
-            [key, value].map(|it| it.trim().trim_matches(['-', ' ', '"', '\'', ',']));
-        let opens = matches!(value, "" | "|" | "|+" | ">" | "{" | "[")
-            && (matches!(key, "data" | "stringData") || is_secret_name(key));
-        let is_value = self.value_follows && key == "value";
-        self.block = (opens || is_value).then_some(indent);
-        self.value_follows = key == "name" && is_secret_name(value);
-        is_value
-    }
-
-    /// Returns `true` if the line belongs to a private key.
-    fn is_in_key(&mut self, line: &str) -> bool {
-        static BODY: LazyLock<Regex> = LazyLock::new(|| regex(r"[A-Za-z0-9+/]{40,}={0,2}\W*$"));
-        let end = line.rfind("-----END");
-        let begins = line.rfind("-----BEGIN").is_some_and(|begin| {
-            line[begin..].contains("PRIVATE KEY") && end.is_none_or(|end| end < begin)
-        });
-        // The first line can be a part of a key. `base64` writes a secret on many lines, too.
-        let word = line.rsplit(' ').next().unwrap_or_default().trim_end_matches('=');
-        let is_base64 = |it: u8| b"+/".contains(&it) || it.is_ascii_alphanumeric();
-        let can_be_first = || word.bytes().all(is_base64) && (!self.started || text(word) != word);
-        let is_body = BODY.is_match(line) && (self.inside > 0 || can_be_first());
-        let is_inside = self.inside > 0 || is_body;
-        self.started = true;
-        self.inside = match self.inside {
-            _ if begins || is_body => PATIENCE,
-            _ if end.is_some() => 0,
-            inside => inside.saturating_sub(1),
-        };
-        is_inside
-    }
-}
-
 /// Returns `true` if a field, a variable or a flag with this name contains a secret.
+#[must_use]
 pub fn is_secret_name(name: &str) -> bool {
     let name = name.trim_end_matches(".txt");
     // Keys such as `password-admin` follow the rules of variables.
@@ -453,6 +257,7 @@ fn is_reference(name: &str) -> bool {
 }
 
 /// Returns `true` for a long text without spaces that mixes digits with upper and lower case, as generated secrets do.
+#[must_use]
 pub fn is_random(text: &str) -> bool {
     (20..=128).contains(&text.len())
         && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"+/=_-".contains(&byte))
@@ -538,7 +343,7 @@ fn has_secret(code: &str, depth: u8) -> bool {
         || decoded_text(&decoded, depth + 1) != decoded
 }
 
-/// Compiles an expression of this file.
-fn regex(pattern: &str) -> Regex {
-    Regex::new(pattern).expect("the expressions of this file are valid")
+/// Compiles an expression of this module.
+pub(super) fn regex(pattern: &str) -> Regex {
+    Regex::new(pattern).expect("the expressions of this module are valid")
 }
