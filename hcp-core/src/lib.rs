@@ -14,6 +14,7 @@
 //! | use the custom resources and their definitions | [`api`] |
 //! | read conditions | [`conditions::find`] |
 //! | remove secrets from a message | [`redact::text`] |
+//! | add your `--context` to the commands in a message | [`ShellCommand::replace_in`] |
 //!
 //! Every check returns a [`Report`] of [`Finding`]s. A finding names the place, the broken [`Rule`] and the remedy.
 //!
@@ -96,6 +97,7 @@ pub mod redact;
 pub mod release;
 #[cfg(feature = "reload")]
 mod reload;
+mod shell_command;
 mod time;
 #[cfg(feature = "api")]
 pub mod upgrade;
@@ -135,6 +137,7 @@ pub use schemars;
 pub use semver;
 pub use serde;
 pub use serde_json;
+pub use shell_command::{OtherCluster, ShellCommand};
 pub use time::{Time, TimeError};
 #[cfg(feature = "tls")]
 pub use verifier::ServerVerifier;

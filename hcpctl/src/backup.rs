@@ -9,8 +9,8 @@ use std::path::PathBuf;
 use std::slice::from_ref;
 
 use anyhow::{Context as _, Result, ensure};
-use hcp::core::Printable;
 use hcp::core::api::HostedCluster;
+use hcp::core::{Printable, ShellCommand};
 use hcp::etcd::Client;
 use hcp::etcd::backup::{Backup, BackupStore, Listing, Moment};
 use hcp::etcd::health::ProbeErrorKind;
@@ -31,6 +31,7 @@ use crate::etcd::target::Place;
 use crate::events::Events;
 use crate::exit::Exit;
 use crate::hints::with_hints;
+use crate::invocation;
 use crate::objects::{Diff, Get, History};
 use crate::output::{Output, lines, note};
 use crate::progress::{Bar, during};
@@ -232,17 +233,16 @@ impl Save {
                 .await?;
         let Some(member) = &self.member else {
             output.either(&salvage, salvage.survivors())?;
-            note("next: run this command again with --member NAME");
+            note(format!("next: {}", invocation::without(&[]).arg("--member").placeholder("NAME")));
             return Ok(());
         };
         note(&salvage);
         let backup = during("saving the member", salvage.save(member)).await?;
         record_backup(&management, &cluster, &backup).await;
         output.either(rows(from_ref(&backup)), &backup)?;
-        note(format!(
-            "next, with the same store, and its --identity-file if it is encrypted: hcpctl restore {cluster} --backup {}",
-            backup.id()
-        ));
+        let restore =
+            ShellCommand::new("hcpctl restore").arg(cluster).flag("--backup", backup.id());
+        note(format!("next, with the --identity-file of the store if it is encrypted: {restore}"));
         Ok(())
     }
 }
@@ -333,7 +333,8 @@ fn warn_of_loss(backup: &Backup) {
     if let Some(loss) = loss.or_else(|| backup.open_deletion().map(ToString::to_string)) {
         let cluster = Printable::new(&backup.cluster);
         note(format!(
-            "warning: {loss}\n  hint: restore {cluster} with --at last-good, or run `hcpctl backup accept {cluster}`"
+            "warning: {loss}\n  hint: restore {cluster} with --at last-good, or run `{}`",
+            ShellCommand::new("hcpctl backup accept").arg(&backup.cluster)
         ));
     }
 }

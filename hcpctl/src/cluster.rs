@@ -11,6 +11,7 @@ use hcp::etcd::kube::{Access, HostedEtcd};
 use kube::Client;
 
 use crate::exit::WrongName;
+use crate::invocation::note_kubeconfig_use;
 
 #[derive(clap::Args)]
 #[command(next_help_heading = "Global options")]
@@ -110,6 +111,9 @@ impl Connection {
 
     async fn of(login: &Login) -> Result<Self> {
         let (client, url) = login.connect().await?;
+        if login.kubeconfig.is_none() {
+            note_kubeconfig_use();
+        }
         // A URL can have a password before its host.
         let server = url.authority().and_then(|it| it.as_str().rsplit('@').next());
         let context = login.context.as_ref().map(|name| format!(" (context {name})"));

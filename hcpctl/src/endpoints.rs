@@ -10,9 +10,8 @@ use hcp::etcd::{Client, ClientError, ClientOptions, DiscoveryError, Secret, Tls}
 pub(crate) use self::variables::has_variables;
 use self::variables::of_etcdctl;
 use crate::exit::Exit;
+use crate::invocation::ETCD_HEADING as HEADING;
 use crate::output::note;
-
-const HEADING: &str = "Any etcd";
 
 #[derive(clap::Args)]
 pub(crate) struct Endpoints {
@@ -83,14 +82,6 @@ impl Endpoints {
         }
         Ok(Some(client))
     }
-
-    /// Returns the flags as they were given, for the next command.
-    pub(crate) fn words(&self, credentials: &Credentials) -> String {
-        if self.uses_variables {
-            return credentials.words().trim_start().to_owned();
-        }
-        format!("--endpoints {}{}", self.endpoints.join(","), credentials.words())
-    }
 }
 
 /// Explains a mistake in the endpoints with the flags of this program.
@@ -139,19 +130,5 @@ impl Credentials {
             }
             None => Ok(()),
         }
-    }
-
-    /// Returns the flags as they were given, each after a space.
-    pub(crate) fn words(&self) -> String {
-        let flags = [
-            ("cacert", &self.cacert),
-            ("cert", &self.cert),
-            ("key", &self.key),
-            ("password-file", &self.password_file),
-        ];
-        let given = flags.into_iter().filter_map(|(flag, file)| {
-            file.as_ref().map(|file| format!(" --{flag} {}", file.display()))
-        });
-        given.chain(self.user.iter().map(|name| format!(" --user {name}"))).collect()
     }
 }

@@ -12,6 +12,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::Result;
+use hcp::core::ShellCommand;
 use hcp::core::jiff::SignedDuration;
 use hcp::etcd::ClusterState;
 use hcp::etcd::recovery::{
@@ -195,12 +196,12 @@ impl Narrator {
 fn describe(Turn { diagnosis, plan, problem, .. }: &Turn, subject: &Subject) -> (String, Value) {
     let problem = problem.as_ref().map(|error| causes(error).join(": "));
     let remark = problem.as_ref().map(|text| format!("\nproblem: {text}")).unwrap_or_default();
-    let way_out = if diagnosis.cluster == ClusterState::QuorumLost
-        && matches!(subject, Subject::Hosted(_))
-    {
-        "\nNo member is replaced without a quorum. If the others stay down, run `hcpctl backup salvage`."
-    } else {
-        ""
+    let way_out = match subject {
+        Subject::Hosted(cluster) if diagnosis.cluster == ClusterState::QuorumLost => format!(
+            "\nNo member is replaced without a quorum. If the others stay down, run `{}`.",
+            ShellCommand::new("hcpctl backup salvage").arg(cluster)
+        ),
+        _ => String::new(),
     };
     (
         format!("{diagnosis}\n{plan}{remark}{way_out}{}", subject.next(&plan.reasons)),

@@ -5,13 +5,15 @@ use std::process::ExitCode;
 
 use anyhow::Error;
 use hcp::NextAction;
-use hcp::core::Severity;
 use hcp::core::pause::PauseError;
+use hcp::core::{Severity, ShellCommand, redact};
 use hcp::etcd::backup::BackupError;
 use hcp::etcd::kube::SetRestoreError;
 use hcp::runbooks::{RunbookError, Stopped};
 
 use crate::hints::{backup_error, of_plain_restore, with_hints};
+use crate::invocation::CLUSTER;
+use crate::output::note;
 
 pub(crate) const HELP: &str = "Exit codes: 0 done, 1 refused or needs attention, 2 wrong usage, \
                                3 failed or could not check, 130 interrupted";
@@ -68,7 +70,10 @@ pub(crate) fn causes(error: &(dyn std::error::Error + 'static)) -> Vec<String> {
         let is_dump = matches!(boxed.or_else(|| cause.downcast_ref()), Some(kube::Error::Api(_)));
         // The flags of this program take the place of the library's names.
         let plain = cause.downcast_ref::<Stopped>().map(|stopped| format!("{stopped:#}"));
-        let text = plain.unwrap_or_else(|| cause.to_string());
+        let mut text = plain.unwrap_or_else(|| cause.to_string());
+        if cause.is::<Box<kube::core::Status>>() || cause.is::<kube::core::Status>() {
+            text = redact::text(&text).into_owned();
+        }
         if !is_dump && !texts.iter().any(|earlier| earlier.contains(&text)) {
             texts.push(text);
         }
@@ -76,11 +81,12 @@ pub(crate) fn causes(error: &(dyn std::error::Error + 'static)) -> Vec<String> {
     texts
 }
 
-/// Prints an error with its causes, and returns its code. The hints name this cluster.
-pub(crate) fn report(error: &Error, cluster: &str) -> Exit {
+/// Prints an error with its causes, and returns its code. `selected` is the cluster that the
+/// command line has only selected by its labels.
+pub(crate) fn report(error: &Error, selected: Option<&str>) -> Exit {
     let text = format!("error: {}", causes(&**error).join("\n  because "));
     let mut text = with_hints(text, &NextAction::of_error(&**error));
-    let refusal = of_plain_restore(error, cluster);
+    let refusal = of_plain_restore(error);
     text.extend(
         refusal.iter().flat_map(|hints| hints.iter()).flat_map(|hint| ["\n  hint: ", hint]),
     );
@@ -88,7 +94,12 @@ pub(crate) fn report(error: &Error, cluster: &str) -> Exit {
     if let Some(state) = stopped.and_then(|stopped| stopped.unfinished) {
         text = format!("{text}\nwarning: {state}. {RESUME}");
     }
-    crate::output::note(text);
+    match selected {
+        Some(cluster) => {
+            note(ShellCommand::replace_in(&text, |command| command.fill(CLUSTER, &[cluster])));
+        }
+        None => note(text),
+    }
     if let Some(Ended(exit, _)) = error.downcast_ref() {
         return *exit;
     }

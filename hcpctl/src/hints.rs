@@ -3,11 +3,14 @@
 use std::fmt;
 
 use hcp::NextAction;
-use hcp::core::Printable;
+use hcp::core::ShellCommand;
 use hcp::etcd::backup::{BackupError, RestoreRefusal};
 use hcp::etcd::kube::SetRestoreError;
 use hcp::etcd::snapshot::RestoreError;
 
+use crate::invocation;
+
+const ACCEPT_LOSS: &str = "to keep the present data instead, run `hcpctl backup accept <CLUSTER>`";
 const SAVE_SURVIVOR: &str = "to make a backup of the surviving member, add --save-survivor";
 const IGNORE_SURVIVOR: &str = "to restore the older data, add --ignore-survivor";
 
@@ -19,6 +22,27 @@ pub(crate) fn with_hints(message: impl fmt::Display, actions: &[NextAction]) -> 
     })
 }
 
+/// Returns the words that ask for these flags. If the flags replace an argument that the caller has
+/// given, the words have the whole command. `replaced` are the ids of such arguments.
+pub(crate) fn with_flags(flags: ShellCommand, replaced: &[&str]) -> String {
+    if invocation::has_any(replaced) {
+        format!("run `{}`", invocation::without(replaced).append(flags))
+    } else {
+        format!("add {flags}")
+    }
+}
+
+/// Returns the flags that begin a new restore of this backup, and the words for several hosts.
+pub(crate) fn restore_anew(backup: &str) -> String {
+    let flags = ShellCommand::new("").flag("--backup", backup).arg("--anew");
+    let advice = with_flags(flags, &["at", "backup", "anew", "save_survivor"]);
+    format!("{advice}; on hosts, choose that backup on all of them")
+}
+
+fn with_switches(flags: &str, replaced: &[&str]) -> String {
+    with_flags(ShellCommand::new(flags), replaced)
+}
+
 pub(crate) fn backup_error(error: &anyhow::Error) -> Option<&BackupError> {
     match error.downcast_ref() {
         Some(SetRestoreError::Backup(inner)) => Some(inner),
@@ -27,7 +51,7 @@ pub(crate) fn backup_error(error: &anyhow::Error) -> Option<&BackupError> {
 }
 
 /// Returns the flags that answer a refusal of `hcp-etcd`, or `None` for any other error.
-pub(crate) fn of_plain_restore(error: &anyhow::Error, cluster: &str) -> Option<Vec<String>> {
+pub(crate) fn of_plain_restore(error: &anyhow::Error) -> Option<Vec<String>> {
     match error.downcast_ref() {
         Some(SetRestoreError::CannotStart { .. }) => return Some(Vec::new()),
         Some(SetRestoreError::SetDeleted { .. }) => {
@@ -35,87 +59,112 @@ pub(crate) fn of_plain_restore(error: &anyhow::Error, cluster: &str) -> Option<V
         }
         _ => {}
     }
-    let accept = format!(
-        "to keep the present data instead, run `hcpctl backup accept {}`",
-        Printable::new(cluster)
-    );
-    let hints: &[&str] = match backup_error(error)? {
+    let hint = match backup_error(error)? {
         BackupError::DataLost(_) => {
-            &["to use the newest data from before the loss, add --at last-good", &accept]
+            let last_good = with_switches("--at last-good", &["at"]);
+            return Some(vec![
+                format!("to use the newest data from before the loss, {last_good}"),
+                ACCEPT_LOSS.to_owned(),
+            ]);
         }
         BackupError::Restore(RestoreError::Minority { .. }) => {
-            &["if the other members can never start again, add --others-are-gone"]
+            "if the other members can never start again, add --others-are-gone"
         }
         BackupError::Restore(RestoreError::LogElsewhere { .. }) => {
-            &["to name the directory of the log, add --wal-dir DIRECTORY"]
+            "to name the directory of the log, add --wal-dir DIRECTORY"
         }
-        BackupError::Refused(refusal) => match &**refusal {
-            RestoreRefusal::Survivor { follows_older_restore: true, .. } => &[
-                SAVE_SURVIVOR,
-                IGNORE_SURVIVOR,
-                "if the last restore has chosen too old data, add --at last-good --anew",
-            ],
-            RestoreRefusal::Survivor { .. } => &[SAVE_SURVIVOR, IGNORE_SURVIVOR],
-            RestoreRefusal::NewerImport { backup, .. } => {
-                let named = format!(
-                    "to restore the import, replace any --at by --backup {} --anew; on hosts, do so on all of them",
-                    Printable::new(backup)
-                );
-                return Some(vec![named, IGNORE_SURVIVOR.to_owned()]);
-            }
-            RestoreRefusal::OtherDirectory { found, .. } => {
-                return Some(vec![format!(
-                    "to restore that directory, use --data-dir {}",
-                    found.display()
-                )]);
-            }
-            RestoreRefusal::MembersLeft { .. } => {
-                &["to finish the restore, repeat its command without --cancel"]
-            }
-            RestoreRefusal::RunIsOver { .. } => &[
-                "to start a new restore, leave out --run; on the other hosts, name the run that is then printed",
-            ],
-            RestoreRefusal::RunIsOlder { .. } => &[
-                "to start a new restore, replace --run by --anew; on the other hosts, name the run that is then printed",
-            ],
-            RestoreRefusal::OtherRestore { .. }
-            | RestoreRefusal::DataChanged { .. }
-            | RestoreRefusal::RestoredEarlier { .. }
-            | RestoreRefusal::TooLate { .. } => {
-                &["to start a new restore, add --anew; on hosts, do so on all of them"]
-            }
-            RestoreRefusal::UnknownMember { .. } => {
-                &["to list all members, add --initial-cluster NAME=PEER-URL,…"]
-            }
-            RestoreRefusal::UnknownOwner { .. } => &["to name the user, add --owner USER"],
-            _ => &[],
-        },
+        BackupError::Refused(refusal) => return Some(of_refusal(refusal)),
         _ => return None,
     };
-    Some(hints.iter().map(|hint| (*hint).to_owned()).collect())
+    Some(vec![hint.to_owned()])
+}
+
+fn of_refusal(refusal: &RestoreRefusal) -> Vec<String> {
+    const NEW_RUN: &str = "on the other hosts, name the run that is then printed";
+    let hint = match refusal {
+        RestoreRefusal::Survivor { follows_older_restore, .. } => {
+            let mut hints = vec![SAVE_SURVIVOR.to_owned(), IGNORE_SURVIVOR.to_owned()];
+            if *follows_older_restore {
+                let last_good = with_switches("--at last-good --anew", &["at", "backup", "anew"]);
+                hints.push(format!("if the last restore has chosen too old data, {last_good}"));
+            }
+            return hints;
+        }
+        RestoreRefusal::NewerImport { backup, .. } => {
+            let named = format!("to restore the import, {}", restore_anew(backup));
+            return vec![named, IGNORE_SURVIVOR.to_owned()];
+        }
+        RestoreRefusal::OtherDirectory { found, .. } => {
+            let directory = ShellCommand::new("").flag("--data-dir", found.display());
+            format!("to restore that directory, {}", with_flags(directory, &["data_dir"]))
+        }
+        RestoreRefusal::MembersLeft { .. } => {
+            "to finish the restore, repeat its command without --cancel".to_owned()
+        }
+        RestoreRefusal::RunIsOver { .. } => {
+            format!("to start a new restore, run `{}`; {NEW_RUN}", invocation::without(&["run"]))
+        }
+        RestoreRefusal::RunIsOlder { .. } => {
+            format!(
+                "to start a new restore, {}; {NEW_RUN}",
+                with_switches("--anew", &["run", "anew"])
+            )
+        }
+        RestoreRefusal::OtherRestore { .. }
+        | RestoreRefusal::DataChanged { .. }
+        | RestoreRefusal::RestoredEarlier { .. }
+        | RestoreRefusal::TooLate { .. } => {
+            "to start a new restore, add --anew; on hosts, do so on all of them".to_owned()
+        }
+        RestoreRefusal::UnknownMember { .. } => {
+            "to list all members, add --initial-cluster NAME=PEER-URL,…".to_owned()
+        }
+        RestoreRefusal::UnknownOwner { .. } => "to name the user, add --owner USER".to_owned(),
+        _ => return Vec::new(),
+    };
+    vec![hint]
+}
+
+/// Returns the hint for an action whose flags may replace some of the caller's.
+fn replacing_hint(action: NextAction) -> Option<String> {
+    let with_value = |flags, value| ShellCommand::new(flags).placeholder(value);
+    Some(match action {
+        NextAction::NameBackup => format!(
+            "to name a backup, {}; `hcpctl backup list <CLUSTER>` shows the ids",
+            with_flags(with_value("--backup", "ID"), &["at", "backup"])
+        ),
+        NextAction::NameMoment => format!(
+            "to name the last good revision, {}",
+            with_flags(with_value("--at", "REVISION"), &["at", "backup"])
+        ),
+        NextAction::RestoreAnew => format!(
+            "for a new restore, {}",
+            with_flags(with_value("--anew --backup", "ID"), &["at", "backup", "anew", "undo"])
+        ),
+        NextAction::GiveUpDestination => format!(
+            "to give up the destination, {}",
+            with_switches("--undo --give-up-destination", &["undo", "max_outage", "abandon_undo"])
+        ),
+        NextAction::AbandonUndo => format!(
+            "to abandon the undo, {}",
+            with_switches("--abandon-undo", &["undo", "give_up_destination"])
+        ),
+        _ => return None,
+    })
 }
 
 fn hint(action: NextAction) -> Option<String> {
     let hint = match action {
         NextAction::Wait => return None,
         NextAction::Undo => "to undo the run, add --undo",
-        NextAction::NameBackup => {
-            "to name a backup, add --backup ID; `hcpctl backup list` shows the ids"
-        }
-        NextAction::NameMoment => "to name the last good revision, add --at REVISION",
-        NextAction::Salvage => "to save the newest member, run `hcpctl backup salvage`",
-        NextAction::RestoreAnew => "for a new restore, add --anew --backup ID",
+        NextAction::Salvage => "to save the newest member, run `hcpctl backup salvage <CLUSTER>`",
         NextAction::SkipTrial => "to leave out the trial, add --skip-trial",
         NextAction::StopGracefully => "to keep the audit events, add --graceful-stop",
         NextAction::GiveStoreCa => "to give the CA of the store, add --ca-file FILE",
         NextAction::DeliverThroughApiServer => {
             "to send the backup through the API server, add --delivery api-server"
         }
-        NextAction::GiveUpDestination => {
-            "to give up the destination, add --undo --give-up-destination"
-        }
         NextAction::GiveUpSource => "to give up the source, add --give-up-source",
-        NextAction::AbandonUndo => "to abandon the undo, replace --undo by --abandon-undo",
         NextAction::ExpectNodes => "to expect fewer nodes, add --expect-nodes POOL=NUMBER",
         NextAction::LeaveSilentNodes => {
             "to go on without the missing nodes, add --leave-silent-nodes"
@@ -131,7 +180,9 @@ fn hint(action: NextAction) -> Option<String> {
         NextAction::NameRecoveredRelease => {
             "to name the release of one cluster, add --release IMAGE"
         }
-        NextAction::CleanUp => "to remove a twin, run `hcpctl clean-up`",
+        NextAction::CleanUp => {
+            "to remove a twin, run `hcpctl clean-up <CLUSTER> --context <CONTEXT of the twin> --to-context <CONTEXT of the cluster that stays>`"
+        }
         NextAction::NameSite => "to name the lost management cluster, add --site ID",
         NextAction::GiveHub => "to name the hub, add --hub-context CONTEXT",
         NextAction::GiveRecipients => "to give the public keys, add --recipients-file FILE",
@@ -156,20 +207,20 @@ fn hint(action: NextAction) -> Option<String> {
         NextAction::GiveHostedCluster => {
             "to collect from the hosted cluster too, add --hosted, or its --hosted-kubeconfig FILE"
         }
-        NextAction::InspectEtcd => "run `hcpctl etcd status`",
-        NextAction::RepairEtcd => "run `hcpctl etcd repair`",
+        NextAction::InspectEtcd => "run `hcpctl etcd status <CLUSTER>`",
+        NextAction::RepairEtcd => "run `hcpctl etcd repair <CLUSTER>`",
         NextAction::TakeBackup => {
-            "run `hcpctl backup take`, with --config FILE or all flags of the store"
+            "run `hcpctl backup take <CLUSTER>`, with --config FILE or all flags of the store"
         }
-        NextAction::ListBackups => "run `hcpctl backup list`",
-        NextAction::Restore => "run `hcpctl restore`",
-        NextAction::Unpause => "run `hcpctl unpause --owner OWNER`",
-        NextAction::ReleaseMachines => "run `hcpctl remedy release-machines`",
-        NextAction::InspectPool => "run `hcpctl pool status`",
-        NextAction::CollectDump => "run `hcpctl dump`",
+        NextAction::ListBackups => "run `hcpctl backup list <CLUSTER>`",
+        NextAction::Restore => "run `hcpctl restore <CLUSTER>`",
+        NextAction::Unpause => "run `hcpctl unpause <CLUSTER> --owner <OWNER>`",
+        NextAction::ReleaseMachines => "run `hcpctl remedy release-machines <CLUSTER>`",
+        NextAction::InspectPool => "run `hcpctl pool status <POOL>`",
+        NextAction::CollectDump => "run `hcpctl dump <CLUSTER>`",
         NextAction::RunDoctor => "run `hcpctl doctor`",
-        // A newer library has an action for which this program has no flag.
-        other => return Some(other.to_string()),
+        // A newer library may have an action for which this program has no flag.
+        other => return replacing_hint(other).or_else(|| Some(other.to_string())),
     };
     Some(hint.to_owned())
 }

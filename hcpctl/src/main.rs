@@ -17,6 +17,7 @@ mod etcd;
 mod events;
 mod exit;
 mod hints;
+mod invocation;
 mod man;
 mod metrics;
 mod objects;
@@ -52,8 +53,8 @@ use tracing_subscriber::filter::LevelFilter;
 
 use crate::cluster::Kube;
 use crate::exit::Exit;
-use crate::output::{Output, note, print};
-use crate::service::log::{self, CommandKind, LogFormat};
+use crate::output::{Output, print};
+use crate::service::log::{self, CommandKind, LogFormat, note_with_examples};
 use crate::signal::interruptible;
 use crate::usage::slips;
 
@@ -76,6 +77,9 @@ struct Cli {
     #[arg(long, global = true, value_name = "FORMAT", default_value = "text")]
     #[arg(help_heading = "Global options")]
     log_format: LogFormat,
+    /// Check the command line, and do nothing. Tests use this flag on the commands that we print.
+    #[arg(long, global = true, hide = true)]
+    parse_only: bool,
 }
 
 #[derive(Subcommand)]
@@ -146,29 +150,24 @@ fn main() -> ExitCode {
             help.exit()
         }
         Err(error) => {
-            note(slips::explain(error, &command_line(), &line));
+            note_with_examples(&slips::explain(error, &command_line(), &line));
             return Exit::Usage.into();
         }
     };
     let cli = Cli::from_arg_matches(&matches);
     let cli = cli.unwrap_or_else(|error| error.format(&mut command_line()).exit());
+    if cli.parse_only {
+        return Exit::Done.into();
+    }
+    invocation::remember(matches.clone());
     let report = |error| {
-        let exit = exit::report(&error, named_cluster(&matches));
+        let exit = exit::report(&error, None);
         if let Some(advice) = slips::after_failure(&error, &command_line(), &matches, &line) {
-            note(advice);
+            note_with_examples(&advice);
         }
         exit
     };
     start(cli).unwrap_or_else(report).into()
-}
-
-/// Returns the cluster on the command line, or a placeholder.
-fn named_cluster(matches: &clap::ArgMatches) -> &str {
-    let value = |id| matches.try_get_raw(id).ok()??.next()?.to_str();
-    match matches.subcommand() {
-        Some((_, inner)) => named_cluster(inner),
-        None => value("cluster").or_else(|| value("name")).unwrap_or("NAME"),
-    }
 }
 
 fn command_line() -> clap::Command {

@@ -1,13 +1,18 @@
 //! Results go to standard output. Questions and progress go to standard error.
+//!
+//! Each message gets the caller's flags in its commands, and loses the logins of its URLs. Only documents, such as an object of a backup, are
+//! printed as they are.
 
 use std::fmt::Display;
 use std::io::{self, ErrorKind, Write as _};
 
 use anyhow::{Context as _, Result};
+use hcp::core::redact;
 use serde::Serialize;
 
 use crate::colour::coloured;
 use crate::exit::Exit;
+use crate::invocation::complete_commands;
 pub(crate) use crate::service::log::note;
 
 #[derive(Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
@@ -22,10 +27,13 @@ impl Output {
     }
 
     pub(crate) fn either(self, text: impl Display, json: &impl Serialize) -> Result<()> {
-        self.document(coloured(&text.to_string(), &io::stdout()), json)
+        match self {
+            Self::Text => print(coloured(&for_reader(&text.to_string()), &io::stdout())),
+            Self::Json => print(json_for_reader(&serde_json::to_string_pretty(json)?)?),
+        }
     }
 
-    /// Prints the content of a file, which gets no colours.
+    /// Prints the content of a file, unchanged and without colours.
     pub(crate) fn document(self, text: impl Display, json: &impl Serialize) -> Result<()> {
         match self {
             Self::Text => print(text),
@@ -42,6 +50,25 @@ impl Output {
             }
         }
     }
+}
+
+/// Hides the logins in URLs, and adds the caller's flags to each command.
+fn for_reader(message: &str) -> String {
+    redact::urls(&complete_commands(message)).into_owned()
+}
+
+/// Applies [`for_reader`] to each string of a JSON text. The fields keep their order.
+fn json_for_reader(mut json: &str) -> Result<String> {
+    let mut result = String::with_capacity(json.len());
+    while let Some(start) = json.find('"') {
+        let (before, rest) = json.split_at(start);
+        let mut strings = serde_json::Deserializer::from_str(rest).into_iter::<String>();
+        let text = strings.next().transpose()?.unwrap_or_default();
+        result.push_str(before);
+        result.push_str(&serde_json::to_string(&for_reader(&text))?);
+        json = &rest[strings.byte_offset()..];
+    }
+    Ok(result + json)
 }
 
 /// Prints whole lines. A closed pipe neither stops the work nor changes the exit code.

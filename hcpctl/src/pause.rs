@@ -24,7 +24,7 @@ use crate::progress::during;
 use crate::selection::{Answer, Selected, Selection};
 
 pub(crate) const CONTINUE: &str =
-    "the cluster may be partly paused; run the same command again, or `hcpctl unpause`";
+    "the cluster may be partly paused; run the same command again, or `hcpctl unpause <CLUSTER>`";
 
 #[derive(clap::Args)]
 pub(crate) struct Pause {

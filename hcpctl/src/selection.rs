@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use crate::cluster::{Id, Kube};
 use crate::exit::{self, Exit};
-use crate::output::{Output, print};
+use crate::output::Output;
 
 #[derive(clap::Args)]
 #[group(required = true, multiple = false)]
@@ -87,7 +87,7 @@ impl Selected {
                     (
                         exit::report(
                             &error.context(format!("the command has failed for {id}")),
-                            &id.to_string(),
+                            Some(&id.to_string()),
                         ),
                         "error",
                         message,
@@ -98,7 +98,7 @@ impl Selected {
             worst = worst.max(exit);
         }
         if output == Output::Json {
-            print(serde_json::to_string_pretty(&rows)?)?;
+            output.either("", &rows)?;
         }
         Ok(worst)
     }

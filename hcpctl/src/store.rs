@@ -3,15 +3,17 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, bail};
+use hcp::core::ShellCommand;
 use hcp::etcd::backup::{Backup, BackupStore, DataChoice, Listing, Moment, StoreConfig, Weakening};
 use hcp::runtime::Config;
 
 use crate::exit::Exit;
+use crate::invocation::STORE_HEADING;
 use crate::output::note;
 use crate::progress::during;
 
 #[derive(clap::Args)]
-#[command(next_help_heading = "Store")]
+#[command(next_help_heading = STORE_HEADING)]
 pub(crate) struct Store {
     /// Take the store's settings from this configuration of `serve`; the flags below win (or `HCP_CONFIG`)
     #[arg(long = "config", id = "config", value_name = "FILE")]
@@ -244,10 +246,11 @@ async fn newest(store: &BackupStore, cluster: &str) -> Result<Option<Backup>> {
     let spans = store.recorded(cluster, &listing.backups).await?.spans;
     if let Some(span) = spans.first().filter(|span| span.last_revision > backup.revision) {
         note(format!(
-            "note: this uses the backup {} with revision {}; changes are recorded up to revision {}; for those, add --at latest, or see `hcpctl backup fold`",
+            "note: this uses the backup {} with revision {}; changes are recorded up to revision {}; for those, add --at latest, or run `{}`",
             backup.id(),
             backup.revision,
-            span.last_revision
+            span.last_revision,
+            ShellCommand::new("hcpctl backup fold").arg(cluster).words("--at latest")
         ));
     }
     Ok(Some(backup.clone()))
@@ -261,11 +264,15 @@ pub(crate) async fn find(store: &BackupStore, cluster: &str, id: Option<&str>) -
     };
     let name = id.map(|id| format!(" {id:?}")).unwrap_or_default();
     found.with_context(|| {
-        format!("the store has no backup{name} of {cluster}; see `hcpctl backup list {cluster}`")
+        format!("the store has no backup{name} of {cluster}; see `{}`", list_command(cluster))
     })
 }
 
-/// Does the same, or folds a moment on this machine. The returned store reads the result.
+pub(crate) fn list_command(cluster: &str) -> ShellCommand {
+    ShellCommand::new("hcpctl backup list").arg(cluster)
+}
+
+/// Does the same as [`find`], or folds a moment on this machine. The returned store reads the result.
 pub(crate) async fn find_or_fold(
     store: &BackupStore,
     cluster: &str,

@@ -478,7 +478,7 @@ crate::rules! {
             nodes: String,
         } = "machines-held",
             "a restore has left the Machines of these Nodes paused, so the upgrade of their pools could not finish: {nodes}",
-            "restart their kubelets, and run `hcpctl remedy release-machines` for this cluster";
+            "restart their kubelets, and run `hcpctl remedy release-machines <CLUSTER>`";
         /// The cluster has the record of an unfinished upgrade. With the same target, this is a notice.
         OtherUpgrade {
             /// The target of the other upgrade.

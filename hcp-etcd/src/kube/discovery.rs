@@ -117,7 +117,7 @@ pub enum KubeError {
     /// `HyperShift` has made a new CA, usually because somebody has deleted the old one, but has kept the old certificates.
     #[error(
         "Secret {namespace}/etcd-signer was replaced: ConfigMap etcd-ca no longer signs the certificates of etcd, so a \
-         member that restarts cannot join; run `hcpctl remedy renew-etcd-certificates` for this cluster"
+         member that restarts cannot join; run `hcpctl remedy renew-etcd-certificates <CLUSTER>`"
     )]
     #[non_exhaustive]
     SignerReplaced {

@@ -8,7 +8,7 @@ use crate::ManualPage;
 
 const OTHER_LAYOUTS: ManualPage = ManualPage("REPAIR-A-STATEFULSET");
 /// The way to change an immutable field.
-pub(super) const RECREATE: &str = "delete the StatefulSet with `kubectl delete --cascade=orphan`, which keeps \
+pub(super) const RECREATE: &str = "delete the StatefulSet with --cascade=orphan, which keeps \
                         its pods and claims, and create it again";
 
 /// A property of a `StatefulSet` with which a repair could fail halfway, or do harm.

@@ -11,6 +11,7 @@
 )]
 
 pub mod admission;
+pub mod commands;
 pub mod denial;
 pub mod quantity;
 pub mod quota;

@@ -182,10 +182,10 @@ impl Rule for Cause {
                 "find out who needs the pause; a move, restore or recovery ends its own pause, so let that run finish"
             }
             Self::HeldByRestore => {
-                "when the restore has ended, restart the kubelet, and run `hcpctl remedy release-machines` for the cluster"
+                "when the restore has ended, restart the kubelet, and run `hcpctl remedy release-machines <CLUSTER>`"
             }
             Self::ControlPlane { .. } => {
-                "run `hcpctl status` for the cluster, and repair the control plane; the pool needs no change"
+                "run `hcpctl status <CLUSTER>`, and repair the control plane; the pool needs no change"
             }
             Self::NotStarted => "check that the HyperShift operator runs, and read its log",
             Self::ClusterApiBehind { .. } => {

@@ -9,6 +9,7 @@ use ::kube::api::{
     Api, DeleteParams, DynamicObject, ListParams, Patch, PatchParams, PostParams, Preconditions,
 };
 use ::kube::{Client, ResourceExt as _};
+use hcp_core::ShellCommand;
 use hcp_core::api::{NodePool, UpgradeType};
 use hcp_core::{NODE_POOL, list_in_pages};
 use jiff::{SignedDuration, Timestamp};
@@ -503,9 +504,16 @@ fn timeouts(spec: &Value, version: &str) -> Value {
 /// Returns the commands that give a pool to the controller, and back.
 fn handover(pool: &NodePool) -> String {
     let (namespace, name) = (pool.namespace().unwrap_or_default(), pool.name_any());
+    let patch = |body: &Value| {
+        let command =
+            ShellCommand::kubectl(&namespace).words("patch nodepools.hypershift.openshift.io");
+        command.arg(&name).words("--type merge").flag("-p", body)
+    };
     match Handover::of(pool) {
         Ok(Handover { to_controller, to_hypershift }) => format!(
-            "to give the pool to the controller, run: kubectl -n {namespace} patch nodepools.hypershift.openshift.io {name} --type merge -p '{to_controller}'; to go back, use -p '{to_hypershift}'"
+            "to give the pool to the controller, run `{}`; to go back, run `{}`",
+            patch(&to_controller),
+            patch(&to_hypershift)
         ),
         Err(error) => error.to_string(),
     }

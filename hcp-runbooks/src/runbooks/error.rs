@@ -34,7 +34,8 @@ pub enum RunbookError {
     },
     /// A step has made no progress for 15 minutes, or has lasted for an hour.
     #[error(
-        "cannot {step}: {missing}; repair this and try again, or undo the run if its plan allows that"
+        "cannot {step}: {missing}{}repair this and try again, or undo the run if its plan allows that",
+        if ends_with_command(missing) { "\n" } else { "; " }
     )]
     Stuck {
         /// The step.
@@ -192,10 +193,17 @@ fn list(reasons: &[Reason], word: fn(&Reason) -> String) -> String {
     let lines: Vec<_> = reasons.iter().map(word).collect();
     let may_pass = reasons.iter().all(|reason| reason.next.contains(&NextAction::Wait));
     let end = if may_pass { TRY_LATER } else { "" };
-    match lines.as_slice() {
-        [only] => format!("{only}{end}"),
-        _ => format!("{} obstacles:\n- {}{end}", lines.len(), lines.join("\n- ")),
-    }
+    let text = match lines.as_slice() {
+        [only] => only.clone(),
+        _ => format!("{} obstacles:\n- {}", lines.len(), lines.join("\n- ")),
+    };
+    let line_break = if may_pass && ends_with_command(&text) { "\n" } else { "" };
+    format!("{text}{line_break}{end}")
+}
+
+/// A command must keep its line to itself, so that the line can be pasted.
+fn ends_with_command(text: &str) -> bool {
+    text.rsplit_once('\n').is_some_and(|(_, last)| last.starts_with("    "))
 }
 
 impl fmt::Display for Stopped {

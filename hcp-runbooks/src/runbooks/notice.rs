@@ -6,6 +6,7 @@ use std::fmt;
 use hcp_core::Printable;
 use hcp_core::jiff::{SignedDuration, Timestamp};
 use hcp_core::platform::PlatformType;
+use hcp_core::{OtherCluster, ShellCommand};
 use serde::Serialize;
 
 use super::decision::{Decision, Site};
@@ -180,7 +181,8 @@ impl fmt::Display for Notice {
             ),
             Self::HubDetaches(name) => write!(
                 f,
-                "The hub does not manage the destination, so MCE will delete ManagedCluster {name} there. First save its labels with `oc get managedcluster {name} -o yaml`; then import the cluster on the hub of the destination."
+                "The hub does not manage the destination, so MCE will delete ManagedCluster {name} there. Import the cluster on the hub of the destination afterwards. First save its labels:\n    {}",
+                ShellCommand::new("oc get managedcluster").arg(name).words("-o yaml").on_other_cluster(OtherCluster::Hub)
             ),
             Self::HubOutOfReach => f.write_str(
                 "MCE deletes the hub's ManagedCluster when the source's HostedCluster is deleted, and this run has not found that object. Name the hub. Or, on the hub: set its annotation open-cluster-management/created-via to hive now; a minute after the end, set that back, and write the destination into import.open-cluster-management.io/hosting-cluster-name.",

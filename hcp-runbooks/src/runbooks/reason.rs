@@ -1,13 +1,14 @@
 //! Refusals, waits and risks. Decisions return them as values, and only the edge turns them into text.
 
-mod placement;
+mod commands;
 mod refusal;
 mod remedy;
 mod risk;
 mod text;
 mod wait;
 
-pub(crate) use placement::Unplaced;
+pub(crate) use commands::remedy_command;
+pub(crate) use hcp_etcd::internal::scheduling::Unplaced;
 pub(crate) use refusal::Refusal;
 pub(crate) use remedy::{Change, Remedy};
 pub(crate) use risk::Risk;

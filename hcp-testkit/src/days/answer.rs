@@ -98,7 +98,7 @@ impl Answer {
 }
 
 fn words(text: &str) -> impl Iterator<Item = &str> {
-    let words = text.split([' ', '\n', ',', ';', '=', '`', '"']);
+    let words = text.split([' ', '\n', ',', ';', '=', '`', '"', '<', '>']);
     words.map(|word| word.trim_end_matches(['.', ':'])).filter(|word| !word.is_empty())
 }
 

@@ -96,9 +96,9 @@ impl Site {
         output
     }
 
-    /// Runs the `kubectl` commands that a message quotes.
+    /// Runs the `kubectl` commands that a message prints.
     fn follow(&self, message: &str) {
-        for command in message.split('`').filter(|part| part.starts_with("kubectl ")) {
+        for command in message.lines().filter(|line| line.starts_with("    kubectl ")) {
             self.run(command, 0);
         }
     }
@@ -195,7 +195,7 @@ async fn an_operator_s_set_with_hidden_members_is_read_and_restored_by_hand() {
     // The page allows a second run.
     site.run(&script, 0);
     site.run(&script, 0);
-    site.follow(&site.run(STATUS, 3).replace("=N", "=3"));
+    site.follow(&site.run(STATUS, 3).replace("<NUMBER>", "3"));
     assert_eq!(values().await, ["good"; 3]);
     assert!(!site.run(TAKE, 0).contains("warning"));
     site.run(STATUS, 0);

@@ -78,7 +78,7 @@ hcp_core::rules! {
             found: String,
         } = "feature-set-differs",
             "the HostedCluster asks for the feature set {wanted}, but the hosted cluster has {found}",
-            "wait for the rollout of the control plane; if none is under way, run `hcpctl status` for this cluster";
+            "wait for the rollout of the control plane; if none is under way, run `hcpctl status <CLUSTER>`";
         /// The hub has no `ManagedCluster` for this cluster.
         NotImported = "not-imported",
             "the hub has no ManagedCluster with the name and the id of this cluster",

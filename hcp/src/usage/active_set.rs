@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use hcp_core::ShellCommand;
 use hcp_core::api::HostedCluster;
 use hcp_core::{ClusterName, Printable};
 use hcp_metrics::sets::{METRICS_SET, MetricsSet};
@@ -45,7 +46,9 @@ impl ActiveSet {
     /// Returns the command that gives the operator in this namespace the set `SRE`.
     #[must_use]
     pub fn operator_step(namespace: &str) -> String {
-        format!("oc set env -n {namespace} deployment/operator {METRICS_SET}=SRE")
+        let command =
+            ShellCommand::new("oc set env").flag("-n", namespace).arg("deployment/operator");
+        command.arg(format_args!("{METRICS_SET}=SRE")).to_string()
     }
 
     /// Returns the command after which the cluster has the set `SRE`, unless it has that already.
@@ -55,9 +58,9 @@ impl ActiveSet {
             (Ok(Some(MetricsSet::Sre)), _) | (Ok(None) | Err(_), Ok(MetricsSet::Sre)) => None,
             (Ok(Some(_)), _) => {
                 let patch = json!({ "spec": { "monitoring": { "metricsSet": "SRE" } } });
-                let object =
-                    format!("-n {} hostedcluster {}", self.name.namespace(), self.name.name());
-                Some(format!("oc patch {object} --type merge -p '{patch}'"))
+                let command = ShellCommand::new("oc patch").flag("-n", self.name.namespace());
+                let command = command.arg("hostedcluster").arg(self.name.name());
+                Some(command.words("--type merge").flag("-p", patch).to_string())
             }
             _ => Some(Self::operator_step(&self.operator_namespace)),
         }
@@ -110,7 +113,7 @@ impl fmt::Display for ActiveSet {
         self.step().map_or(Ok(()), |step| {
             writeln!(
                 f,
-                "HyperShift reads the ConfigMap only for SRE; apply it, and then run: {step}"
+                "HyperShift reads the ConfigMap only for SRE; apply it, and then run:\n    {step}"
             )
         })
     }

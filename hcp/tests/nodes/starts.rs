@@ -19,7 +19,7 @@ async fn pods_that_could_not_start_again_are_refused_while_the_api_serves() {
     bed.kubectl("set image deployment/kube-apiserver *=localhost/missing:1").await;
     bed.kubectl("wait deployment/kube-apiserver --for=jsonpath={.status.updatedReplicas}=1").await;
     let refusal = refused(&bed, "is being rolled out").await;
-    bed.kubectl(refusal.split('\'').find_map(|part| part.strip_prefix("kubectl ")).unwrap()).await;
+    bed.kubectl(refusal.lines().find_map(|line| line.strip_prefix("    kubectl ")).unwrap()).await;
     bed.kubectl("rollout status deployment/kube-apiserver --timeout=4m").await;
 
     eprintln!("=== Pod Security");

@@ -1,9 +1,9 @@
 //! `hcpctl backup verify` and `hcpctl backup delete`
 
 use anyhow::{Error, Result, ensure};
-use hcp::core::Printable;
 use hcp::core::api::HostedCluster;
 use hcp::core::pause::{MARKER_ANNOTATION, Marker};
+use hcp::core::{Printable, ShellCommand};
 use hcp::etcd::backup::{Backup, BackupError, BackupStore, Flaw, Flawed, Listing, SegmentCheck};
 use hcp::events::Reason;
 use hcp::runbooks::is_runbook;
@@ -18,7 +18,7 @@ use crate::exit::{Exit, causes};
 use crate::output::{Output, lines, note};
 use crate::progress::during;
 use crate::selection::{Answer, Selection};
-use crate::store::{Store, find};
+use crate::store::{Store, find, list_command};
 
 #[derive(clap::Args)]
 pub(crate) struct Verify {
@@ -146,8 +146,9 @@ impl Delete {
         let files = store.files_of(&cluster, &self.backup).await?;
         ensure!(
             !files.is_empty(),
-            "the store has no backup {:?} of {cluster}; see `hcpctl backup list {cluster}`",
-            self.backup
+            "the store has no backup {:?} of {cluster}; see `{}`",
+            self.backup,
+            list_command(&cluster)
         );
         let Listing { mut backups, flawed, .. } = store.listing(&cluster).await?;
         let is_named = |backup: &Backup| files.iter().any(|file| file.ends_with(&backup.file));
@@ -213,9 +214,14 @@ impl Delete {
         };
         Err(Exit::Refused.because(format!(
             "the snapshot {} may be intact, so nothing was deleted\n  \
-             hint: to keep its data, decrypt it with age if needed, and run `hcpctl backup import {cluster} FILE --time TIME`\n  \
+             hint: to keep its data, decrypt it with age if needed, and run `{}`\n  \
              hint: to delete it, add --even-if-intact",
-            Printable::new(snapshot)
+            Printable::new(snapshot),
+            ShellCommand::new("hcpctl backup import")
+                .arg(cluster)
+                .placeholder("FILE")
+                .arg("--time")
+                .placeholder("TIME")
         )))
     }
 }

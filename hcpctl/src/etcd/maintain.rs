@@ -37,7 +37,7 @@ impl Maintain {
         let place = &self.target.place;
         place.check_unused()?;
         if let Some(client) = self.endpoints.connect(&place.credentials).await? {
-            let subject = Subject::Endpoints(self.endpoints.words(&place.credentials));
+            let subject = Subject::Endpoints;
             let management = format!("none; the endpoints lead to {}", client.topology().name());
             let executor = Executor::unsupervised(client);
             return self.free_space(executor, management, &subject, &Events::none(), output).await;

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use hcp::core::ShellCommand;
 use hcp::etcd::recovery::Reason;
 
 use crate::cluster::Connection;
@@ -10,32 +11,25 @@ use crate::events::Events;
 /// The etcd on which a command works.
 pub(super) enum Subject {
     Hosted(String),
-    StatefulSet {
-        name: String,
-        flags: String,
-    },
-    /// The flags that name the endpoints.
-    Endpoints(String),
+    StatefulSet(String),
+    Endpoints,
 }
 
 impl Subject {
-    /// Returns the `etcd` command with this verb for the same etcd.
-    pub(super) fn command(&self, verb: &str) -> String {
+    /// Returns the `etcd` command with this verb. The output adds the flags that reach the same etcd.
+    pub(super) fn command(&self, verb: &str) -> ShellCommand {
+        let command = ShellCommand::new("hcpctl etcd").words(verb);
         match self {
-            Self::Hosted(words) | Self::Endpoints(words) => {
-                format!("hcpctl etcd {verb} {words}").trim_end().to_owned()
-            }
-            Self::StatefulSet { name, flags } => {
-                format!("hcpctl etcd {verb} --statefulset {name}{flags}")
-            }
+            Self::Hosted(name) => command.arg(name),
+            Self::StatefulSet(_) | Self::Endpoints => command,
         }
     }
 
     pub(super) fn events(&self, management: &Connection) -> Events {
         match self {
             Self::Hosted(name) => Events::of_cluster(&management.client, name),
-            Self::StatefulSet { name, .. } => Events::of_stateful_set(&management.client, name),
-            Self::Endpoints(_) => Events::none(),
+            Self::StatefulSet(name) => Events::of_stateful_set(&management.client, name),
+            Self::Endpoints => Events::none(),
         }
     }
 
@@ -54,7 +48,7 @@ impl Subject {
         let (condition, verb) = match reason {
             Reason::SpaceExhausted { .. } => ("", "maintain"),
             // Endpoints have neither a logbook nor a supervisor.
-            _ if matches!(self, Self::Endpoints(_)) => return None,
+            _ if matches!(self, Self::Endpoints) => return None,
             Reason::StoresDiffer
             | Reason::HistoryLost { .. }
             | Reason::HoldsMore { .. }
@@ -72,8 +66,8 @@ impl fmt::Display for Subject {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Hosted(name) => f.write_str(name),
-            Self::StatefulSet { name, .. } => write!(f, "StatefulSet {name}"),
-            Self::Endpoints(_) => f.write_str("these endpoints"),
+            Self::StatefulSet(name) => write!(f, "StatefulSet {name}"),
+            Self::Endpoints => f.write_str("these endpoints"),
         }
     }
 }

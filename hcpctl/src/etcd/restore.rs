@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use anyhow::{Result, bail};
+use hcp::core::ShellCommand;
 use hcp::etcd::backup::{
     Backup, BackupStore, DataChoice, HostOptions, HostRestore, Moment, RestoreRequest,
 };
@@ -16,6 +17,8 @@ use super::target::Place;
 use crate::cluster::Kube;
 use crate::consent::Consent;
 use crate::exit::Exit;
+use crate::hints::restore_anew;
+use crate::invocation;
 use crate::output::{Output, note};
 use crate::progress::reporting;
 use crate::store::{Store, with_programs};
@@ -118,18 +121,35 @@ impl Restore {
         }
         let restored = reporting("restoring", Box::pin(plan.run())).await?;
         output.show(&restored)?;
-        if !restored.missing.is_empty() {
-            let (name, run) = (&restored.missing[0], &restored.run);
-            note(match restored.unshared {
-                None => format!(
-                    "next, on the host of {name}: the same command with --member {name}\n  hint: if that host has another copy of the store, also add --run {run}"
-                ),
-                Some(_) => format!(
-                    "next, on each other host: the same command with its own --member, and --run {run}"
-                ),
-            });
+        if restored.unshared.is_some() {
+            for member in &restored.missing {
+                let command = self.on_host_of(member).flag("--run", &restored.run);
+                note(format!("next, on the host of {member}: {command}"));
+            }
+        } else if let Some(member) = restored.missing.first() {
+            note(format!(
+                "next, on the host of {member}: {}\n  hint: if that host has another copy of the store, also add --run {}",
+                self.on_host_of(member),
+                restored.run
+            ));
         }
         Ok(Exit::Done)
+    }
+
+    /// Returns this restore for another member. A directory with our member's name is not repeated.
+    fn on_host_of(&self, other: &MemberName) -> ShellCommand {
+        let own = self.member.as_ref().map_or("", MemberName::as_str);
+        let mut command =
+            invocation::without(&["member", "data_dir", "wal_dir", "run"]).flag("--member", other);
+        for (flag, directory) in [("--data-dir", &self.data_dir), ("--wal-dir", &self.wal_dir)] {
+            let Some(directory) = directory else { continue };
+            command = if directory.to_string_lossy().contains(own) {
+                command.arg(flag).placeholder("DIRECTORY")
+            } else {
+                command.flag(flag, directory.display())
+            };
+        }
+        command
     }
 
     async fn restore_set(&self, kube: &Kube, output: Output) -> Result<Exit> {
@@ -160,7 +180,7 @@ impl Restore {
         let restored = Box::pin(plan.run_with_reports(|report| note(report))).await?;
         output.show(&restored)?;
         if matches!(restored.rejoin, Some(Rejoin::Repair | Rejoin::Unknown { .. })) {
-            note(format!("the command for the repair: {}", subject.command("repair")));
+            note(format!("next, for the repair: {}", subject.command("repair")));
         }
         if !restored.diagnosis.alarms.is_empty() {
             note(format!("next: {}", subject.command("maintain")));
@@ -172,7 +192,7 @@ impl Restore {
     async fn cancel(&self, kube: &Kube, name: &str, output: Output) -> Result<Exit> {
         let set = kube.id(name)?;
         let management = kube.connect().await?;
-        let subject = Subject::StatefulSet { name: set.to_string(), flags: self.place.words() };
+        let subject = Subject::StatefulSet(set.to_string());
         let plan = format!("Cancel the restore of {subject}, and free its pods.");
         if self.consent.ask(&management, plan, &json!({ "cancel": true }), output).await? {
             let cancelling =
@@ -223,10 +243,7 @@ impl Restore {
             let backup =
                 reporting("saving the survivor", Box::pin(saving(&self.store.open()?))).await?;
             output.show(&backup)?;
-            note(format!(
-                "next: replace --save-survivor and any --at by --backup {} --anew; on hosts, do so on all of them",
-                backup.id()
-            ));
+            note(format!("next: {}", restore_anew(backup.id())));
         }
         Ok(Exit::Done)
     }

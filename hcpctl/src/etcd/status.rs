@@ -41,8 +41,7 @@ impl Status {
         }
         let endpoints = endpoints.or_variables(clusters.is_given());
         if let Some(client) = endpoints.connect(&place.credentials).await? {
-            let subject = Subject::Endpoints(endpoints.words(&place.credentials));
-            return unsupervised(&client, &subject).await?.show(output);
+            return unsupervised(&client, &Subject::Endpoints).await?.show(output);
         }
         place.credentials.check_unused()?;
         let clusters = clusters.find(kube).await?;
@@ -61,7 +60,7 @@ async fn supervised(etcd: &HostedEtcd, subject: &Subject) -> Result<Answer> {
     client.measure_performance(&mut turn.diagnosis, MEASUREMENT).await;
     turn.diagnosis.warnings = client.warnings(&turn.diagnosis).await;
     let (mut text, mut json) = describe(&turn, subject);
-    if matches!(subject, Subject::StatefulSet { .. }) {
+    if matches!(subject, Subject::StatefulSet(_)) {
         match SetRestore::unfinished(etcd).await {
             Ok(None) => {}
             Ok(Some(restore)) => {
@@ -86,7 +85,7 @@ async fn supervised(etcd: &HostedEtcd, subject: &Subject) -> Result<Answer> {
 }
 
 fn ways_out(restore: &UnfinishedRestore, subject: &Subject) -> String {
-    let resume = "next, unless that restore still runs: repeat its command `hcpctl etcd restore`, without --anew";
+    let resume = "next, unless that restore still runs: repeat its command without --anew, such as `hcpctl etcd restore <NAME in the store>`";
     if !restore.can_be_cancelled {
         return resume.to_owned();
     }

@@ -9,8 +9,7 @@ use crate::endpoints::Credentials;
 use crate::exit::Exit;
 
 use super::next::Subject;
-
-const HEADING: &str = "Any etcd";
+use crate::invocation::ETCD_HEADING as HEADING;
 
 /// The flags beside the name of a hosted cluster.
 #[derive(clap::Args)]
@@ -121,7 +120,7 @@ impl Place {
             )));
         }
         let etcd = etcd.with_context(|| format!("cannot use the etcd of {set} on {management}"))?;
-        let subject = Subject::StatefulSet { name: set.to_string(), flags: self.words() };
+        let subject = Subject::StatefulSet(set.to_string());
         Ok(Some((management, etcd, subject)))
     }
 
@@ -136,21 +135,5 @@ impl Place {
             return Err(Exit::Usage.because("--container and --tls-secret need --statefulset"));
         }
         Ok(())
-    }
-
-    /// Returns the flags beside `--statefulset`, each after a space.
-    pub(super) fn words(&self) -> String {
-        let flags = [
-            ("container", &self.container),
-            ("tls-secret", &self.tls_secret),
-            ("tls-ca", &self.tls_ca),
-            ("tls-ca-name", &self.tls_ca_name),
-            ("tls-cert-name", &self.tls_cert_name),
-            ("tls-key-name", &self.tls_key_name),
-        ];
-        let given = flags
-            .into_iter()
-            .filter_map(|(flag, name)| Some(format!(" --{flag} {}", name.as_ref()?)));
-        given.chain([self.credentials.words()]).collect()
     }
 }

@@ -51,7 +51,7 @@ impl Derive {
             )),
             (None, Some(active)) => note(active),
             (None, None) => note(format!(
-                "HyperShift reads the ConfigMap only for SRE; apply it, and then run: {}",
+                "HyperShift reads the ConfigMap only for SRE; apply it, and then run:\n    {}",
                 ActiveSet::operator_step(namespace)
             )),
         }

@@ -5,6 +5,7 @@ use std::fmt::{self, Display, Write as _};
 use std::io::{self, Write};
 use std::sync::OnceLock;
 
+use hcp::core::redact;
 use hcp::etcd::{Clock as _, SystemClock};
 use serde_json::{Map, Value};
 use tracing::field::{Field, Visit};
@@ -17,6 +18,7 @@ use tracing_subscriber::util::SubscriberInitExt as _;
 
 use crate::colour::coloured;
 use crate::exit::causes;
+use crate::invocation::complete_commands;
 
 /// The names of the events of `hcp-etcd` that a protector logs by default.
 const MILESTONES: [&str; 3] = ["backup-taken", "backup-abandoned", "drill-passed"];
@@ -87,13 +89,17 @@ pub(crate) fn install(kind: CommandKind, level: Option<LevelFilter>, format: Log
 
 /// Writes a message of this program. In JSON, `warning: ` and `error: ` become its level.
 pub(crate) fn note(text: impl Display) {
-    let text = text.to_string();
+    note_with_examples(&complete_commands(&text.to_string()));
+}
+
+/// Does the same as [`note`] for a mistake on the command line. Its examples get no flags.
+pub(crate) fn note_with_examples(text: &str) {
     if !is_json() {
-        return emit(Entry::Text(text));
+        return emit(Entry::Text(text.to_owned()));
     }
     let prefixes = [(Level::WARN, "warning: "), (Level::ERROR, "error: ")];
     let marked = prefixes.iter().find_map(|(level, word)| Some((*level, text.strip_prefix(word)?)));
-    let (level, message) = marked.unwrap_or((Level::INFO, &text));
+    let (level, message) = marked.unwrap_or((Level::INFO, text));
     emit(entry(level, "hcpctl", message.trim_end(), Map::new()));
 }
 
@@ -106,11 +112,18 @@ pub(crate) fn log(text: impl Display) {
     }
 }
 
-/// Writes one entry to standard error. A lost entry must not stop a restore.
+/// Writes one entry to standard error, without the logins of URLs. A lost entry must not stop a restore.
 fn emit(entry: Entry) {
     let line = match entry {
-        Entry::Text(text) => coloured(text.trim_end(), &io::stderr()),
-        Entry::Json(fields) => Value::Object(fields).to_string(),
+        Entry::Text(text) => coloured(&redact::urls(text.trim_end()), &io::stderr()),
+        Entry::Json(mut fields) => {
+            for field in fields.values_mut() {
+                if let Value::String(text) = field {
+                    *text = redact::urls(text).into_owned();
+                }
+            }
+            Value::Object(fields).to_string()
+        }
     };
     let _ = io::stderr().write_all((line + "\n").as_bytes());
 }
@@ -196,17 +209,17 @@ impl Visit for Fields {
     }
 
     fn record_error(&mut self, field: &Field, value: &(dyn Error + 'static)) {
-        self.set(field, causes(value).join(": "));
+        self.set(field, complete_commands(&causes(value).join(": ")));
     }
 
     fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
-        self.set(field, format!("{value:?}"));
+        self.set(field, complete_commands(&format!("{value:?}")));
     }
 }
 
 impl Write for LongLines {
     fn write(&mut self, event: &[u8]) -> io::Result<usize> {
-        emit(Entry::Text(String::from_utf8_lossy(event).into_owned()));
+        emit(Entry::Text(complete_commands(&String::from_utf8_lossy(event)).into_owned()));
         Ok(event.len())
     }
 

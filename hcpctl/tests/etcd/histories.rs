@@ -5,7 +5,7 @@ use std::process::Command;
 
 use etcd_client::{Client, DeleteOptions, GetOptions};
 
-use super::hosts::{Hosts, Protect, printed, put};
+use super::hosts::{Hosts, Protect, printed, printed_run, put};
 
 pub(super) const RESTORE: &str = "etcd restore main --member m0 --data-dir m0 --yes";
 const PRUNE: &str = "backup prune main --yes --keep-last 1 --keep-hourly 0 --keep-daily 0 --keep-weekly 0 --keep-monthly 0";
@@ -199,7 +199,7 @@ async fn a_mass_deletion_is_undone_and_stays_undone_after_two_more_disasters() {
     host.stop().await;
     host.restore(printed(&host.restore("", 1), "the surviving member, add "), 0);
     host.wipe();
-    host.restore(printed(&host.restore("", 1), "any --at by "), 0);
+    host.restore(printed(&host.restore("", 1), "the import, add "), 0);
     assert_eq!(host.start().await, 33);
 }
 
@@ -218,7 +218,7 @@ async fn a_restore_of_too_old_data_is_corrected() {
         host.heartbeats(has_writes.into()).await;
         host.stop().await;
         if has_writes {
-            host.restore(printed(&host.restore("--anew", 1), "too old data, add "), 0);
+            host.hosts.run(&printed_run(&host.restore("--anew", 1), "too old data, "), 0);
         } else {
             host.restore("--anew", 0);
         }
@@ -262,7 +262,7 @@ async fn an_encrypted_store_gets_no_name_and_no_value_in_plain() {
     assert!(host.restore("--save-survivor", 3).contains("--recipients-file"));
     let saved = host.restore("--save-survivor --identity-file key.txt", 0);
     assert_eq!(shell("grep -ra -e key/0 -e value-0 store", &host.hosts), Some(1));
-    host.restore(&format!("--identity-file key.txt {}", printed(&saved, "any --at by ")), 0);
+    host.hosts.run(&printed_run(&saved, "next: "), 0);
     assert_eq!(host.start().await, 5);
 }
 

@@ -237,6 +237,12 @@ pub(super) async fn put(etcd: &mut Client, numbers: std::ops::Range<u32>) {
     }
 }
 
+/// Returns the arguments of the whole command that follows `after`, for a run without a question.
+pub(super) fn printed_run(output: &str, after: &str) -> String {
+    let command = printed(output, &format!("{after}run `hcpctl ")).trim_end_matches('`');
+    format!("{} --yes", command.replace(" --dry-run", ""))
+}
+
 /// Returns the words of the first hint or next step that follow `after`, up to the end of a clause.
 pub(super) fn printed<'a>(output: &'a str, after: &str) -> &'a str {
     output.split_once(after).expect(after).1.split(['\n', ';']).next().unwrap()

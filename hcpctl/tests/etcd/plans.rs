@@ -6,7 +6,7 @@ use std::os::unix::fs::{PermissionsExt as _, chown};
 use etcd_client::{AlarmAction, AlarmOptions, AlarmType, MemberAddOptions};
 
 use super::histories::{Host, RESTORE, id_in};
-use super::hosts::{Hosts, printed, put};
+use super::hosts::{Hosts, printed, printed_run, put};
 
 fn dry_run(flags: &str) -> String {
     format!("{} {flags}", RESTORE.replace("--yes", "--dry-run"))
@@ -20,8 +20,7 @@ async fn a_directory_that_is_one_level_off_is_refused() {
     for wrong in [".", "m0/member", "m0/default"] {
         let flag = format!("--data-dir {wrong}");
         let refusal = host.hosts.run(&dry_run("--owner 0:0").replace("--data-dir m0", &flag), 1);
-        host.hosts
-            .run(&RESTORE.replace("--data-dir m0", printed(&refusal, "that directory, use ")), 0);
+        host.hosts.run(&printed_run(&refusal, "that directory, ").replace("--owner 0:0", ""), 0);
     }
     assert_eq!(host.start().await, 3);
 }
@@ -107,8 +106,8 @@ async fn a_named_run_is_over_when_etcd_has_used_its_data() {
     put(&mut host.etcd, 3..5).await;
     host.stop().await;
     let refusal = host.restore(&named, 1);
-    assert!(refusal.contains("is over") && refusal.contains("leave out --run"));
-    host.restore(&backup, 0);
+    assert!(refusal.contains("is over"));
+    host.hosts.run(&printed_run(&refusal, "a new restore, "), 0);
     assert_eq!(host.start().await, 3);
 }
 
@@ -138,7 +137,7 @@ async fn a_host_that_has_begun_its_own_run_is_told_how_to_go_on() {
     let first = format!("{backup} --run {}", printed(&host.restore(&backup, 0), "in the run "));
     host.restore(&format!("{backup} --anew"), 0);
     let refusal = host.hosts.run(&dry_run(&first), 1);
-    host.restore(&format!("{backup} {}", printed(&refusal, "replace --run by ")), 0);
+    host.hosts.run(&printed_run(&refusal, "a new restore, "), 0);
     assert_eq!(host.start().await, 3);
 }
 

@@ -9,7 +9,7 @@ use etcd_client::GetOptions;
 use hcp::etcd::MemberName;
 use hcp_testkit::Writer;
 
-use super::hosts::{Hosts, PATIENCE, Process, Protect, printed, put};
+use super::hosts::{Hosts, PATIENCE, Process, Protect, printed, printed_run, put};
 
 const ALL_DONE: &str = "All members are restored";
 
@@ -121,7 +121,8 @@ async fn a_survivor_is_offered_and_hosts_agree_with_and_without_a_shared_store()
     let saved = hosts.run(&restore(2, printed(&refusal, "the surviving member, add ")), 0);
     // As with pssh, all hosts begin at the same time.
     let start = |member| {
-        let mut command: Command = hosts.command(&restore(member, printed(&saved, "any --at by ")));
+        let line = printed_run(&saved, "next: ").replace("m2", &format!("m{member}"));
+        let mut command: Command = hosts.command(&line);
         Process(command.stdout(Stdio::null()).spawn().unwrap())
     };
     for mut process in [0, 1, 2].map(start) {
@@ -133,7 +134,7 @@ async fn a_survivor_is_offered_and_hosts_agree_with_and_without_a_shared_store()
     hosts.stop_all();
     let from_file = |member, flags: &str| restore(member, flags).replace("main", "file.db");
     let first = hosts.run(&from_file(0, ""), 0);
-    let run = printed(&first, "its own --member, and ");
+    let run = printed(&first, "--member m1 --data-dir <DIRECTORY> ");
     assert!(hosts.run(&from_file(0, ""), 0).contains(run));
     let alone = format!("{run} --initial-cluster m1={}", hosts.peer_url(1));
     assert!(hosts.run(&from_file(1, &alone), 1).contains("would not form a cluster"));

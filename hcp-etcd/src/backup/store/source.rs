@@ -66,7 +66,7 @@ pub(in crate::backup) fn source<'a>(
     let listed = diagnosis.membership.as_ref().map_or(usize::MAX, |list| list.members.len());
     if disagree && listed < observation.members.len() {
         return Err(format!(
-            "members are gone from its member list, so their data cannot be compared; if you have removed them on purpose, or have used --force-new-cluster, accept the present state (`hcpctl backup accept` for a protector); otherwise repair them first\n{diagnosis}"
+            "members are gone from its member list, so their data cannot be compared; if you have removed them on purpose, or have used --force-new-cluster, accept the present state (`hcpctl backup accept <CLUSTER>` for a protector); otherwise repair them first\n{diagnosis}"
         ));
     } else if disagree {
         return Err(format!(

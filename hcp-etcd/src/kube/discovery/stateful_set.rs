@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use hcp_core::ShellCommand;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use kube::{Api, Client as KubeClient, ResourceExt};
 
@@ -99,8 +100,10 @@ impl HostedEtcd {
         let layout = layout.with_sources(&sources);
         let guesses = layout.guesses();
         let Some(guess) = guesses.first().cloned() else {
+            let scale = ShellCommand::kubectl(namespace).words("scale statefulset").arg(name);
+            let scale = scale.arg("--replicas").placeholder("NUMBER");
             return Err(unsuitable(format!(
-                "is scaled to zero; run `kubectl scale -n {namespace} statefulset/{name} --replicas=N` with the number of members"
+                "is scaled to zero; scale the set to its number of members:\n    {scale}"
             )));
         };
         check_scheme(&layout, certificates, object.clone())?;

@@ -1,5 +1,6 @@
 //! [`RestoreObstacle`]: the reasons why a `StatefulSet` is not restored in place, and their remedies.
 
+use hcp_core::ShellCommand;
 use kube::ResourceExt as _;
 
 use super::Layout;
@@ -33,7 +34,11 @@ impl RestoreObstacle {
     pub(in crate::kube) fn explain(&self, layout: &Layout<'_>) -> String {
         let by_hand = format!("follow \"Restore by hand\" in {}", ManualPage("LAYOUTS"));
         let namespace = layout.set.namespace().unwrap_or_default();
-        let set = format!("-n {namespace} statefulset/{}", layout.set.name_any());
+        let change_set = |verb| {
+            ShellCommand::kubectl(&namespace)
+                .words(verb)
+                .arg(format_args!("statefulset/{}", layout.set.name_any()))
+        };
         match self {
             Self::Unread(source) => format!("the {source} of envFrom cannot be read; create the {source}, or allow `get` for it"),
             Self::Script => format!("a script or an unknown image starts etcd, and may change the data; {by_hand}"),
@@ -45,9 +50,9 @@ impl RestoreObstacle {
             ),
             Self::DisasterRecovery => format!(
                 "with ETCD_DISASTER_RECOVERY, Bitnami's start script would erase the restored and the old data; run \
-                 `kubectl patch {set} -p '{ON_DELETE}'` and `kubectl set env {set} -c {} ETCD_DISASTER_RECOVERY=no`, \
-                 which restart no pod, and undo both changes after the restore",
-                layout.container.name
+                 these commands, which restart no pod, and undo both changes after the restore:\n    {}\n    {}",
+                change_set("patch").flag("-p", ON_DELETE),
+                change_set("set env").flag("-c", &layout.container.name).arg("ETCD_DISASTER_RECOVERY=no")
             ),
             Self::NoClaim => "--data-dir is not on a volume of volumeClaimTemplates, so a new pod may lose the data; install \
                               etcd with persistent volume claims, and restore into the new StatefulSet"

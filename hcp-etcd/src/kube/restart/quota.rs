@@ -1,7 +1,9 @@
 //! The quotas that would keep a stopped pod from returning. Pure.
 
+use hcp_core::ShellCommand;
 use kube::ResourceExt as _;
 use kube::api::DynamicObject;
+use serde_json::json;
 
 use super::quantity::thousandths;
 use crate::kube::placement::items;
@@ -43,8 +45,7 @@ pub fn raising(
     quota: &str,
     resource: &str,
     limit: &str,
-) -> String {
-    format!(
-        r#"kubectl -n {namespace} patch resourcequota {quota} -p '{{"spec":{{"hard":{{"{resource}":"{limit}"}}}}}}'"#
-    )
+) -> ShellCommand {
+    let patch = json!({ "spec": { "hard": { resource: limit } } });
+    ShellCommand::kubectl(namespace).words("patch resourcequota").arg(quota).flag("-p", patch)
 }

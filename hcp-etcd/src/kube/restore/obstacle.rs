@@ -2,15 +2,19 @@
 
 use std::fmt;
 
+use hcp_core::ShellCommand;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use kube::ResourceExt as _;
 use serde::Serialize;
 
 use crate::kube::placement::OUT_OF_SERVICE;
+use crate::kube::restart::commands::{uncordon, undo_rollout};
 use crate::kube::restart::denial::Denial;
 use crate::kube::restart::quota::{Overdraft, raising};
 use crate::kube::restart::references::MissingReference;
 use crate::kube::restart::scheduling::Unplaced;
+
+const RETAIN: &str = r#"{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}"#;
 
 /// A reason why members of a `StatefulSet` may not start after a stop. `Display` ends with the remedy.
 #[non_exhaustive]
@@ -22,7 +26,7 @@ pub struct StartObstacle {
     pub problem: String,
     /// The way out, in words.
     pub remedy: &'static str,
-    /// The `kubectl` commands of the remedy, in order.
+    /// The `kubectl` commands of the remedy, in order. [`ShellCommand::replace_in`] adds your context.
     pub commands: Vec<String>,
 }
 
@@ -77,7 +81,8 @@ pub(super) enum Obstacle {
 impl Obstacle {
     pub(super) fn describe(&self, set: &StatefulSet) -> StartObstacle {
         let (id, problem, remedy) = self.words();
-        StartObstacle { id, problem, remedy, commands: self.commands(set) }
+        let commands = self.commands(set).iter().map(ToString::to_string).collect();
+        StartObstacle { id, problem, remedy, commands }
     }
 
     fn words(&self) -> (&'static str, String, &'static str) {
@@ -177,25 +182,26 @@ impl Obstacle {
         }
     }
 
-    fn commands(&self, set: &StatefulSet) -> Vec<String> {
+    fn commands(&self, set: &StatefulSet) -> Vec<ShellCommand> {
         let namespace = set.namespace().unwrap_or_default();
         let delete = |kind, name| {
-            format!("kubectl -n {namespace} delete {kind} {name} --ignore-not-found --wait=false")
+            ShellCommand::kubectl(&namespace)
+                .arg("delete")
+                .arg(kind)
+                .arg(name)
+                .words("--ignore-not-found --wait=false")
         };
-        let retain = |volume| {
-            format!(
-                r#"kubectl patch pv {volume} -p '{{"spec":{{"persistentVolumeReclaimPolicy":"Retain"}}}}'"#
-            )
-        };
+        let retain = |volume| ShellCommand::new("kubectl patch pv").arg(volume).flag("-p", RETAIN);
         match self {
-            Self::NodeSilent { node, .. } => vec![format!(
-                "kubectl taint node {node} {OUT_OF_SERVICE}=nodeshutdown:NoExecute --overwrite"
-            )],
-            Self::Unplaced { cause: Unplaced::Cordoned { node }, .. } => {
-                vec![format!("kubectl uncordon {node}")]
+            Self::NodeSilent { node, .. } => {
+                let taint = format!("{OUT_OF_SERVICE}=nodeshutdown:NoExecute");
+                vec![
+                    ShellCommand::new("kubectl taint node").arg(node).arg(taint).arg("--overwrite"),
+                ]
             }
+            Self::Unplaced { cause: Unplaced::Cordoned { node }, .. } => vec![uncordon(node)],
             Self::TrialRejected { node, words, .. } if words.contains("were unschedulable") => {
-                vec![format!("kubectl uncordon {node}")]
+                vec![uncordon(node)]
             }
             Self::Unplaced {
                 member,
@@ -215,7 +221,7 @@ impl Obstacle {
                 .chain(claims.iter().map(|claim| delete("pvc", claim)))
                 .collect(),
             Self::RollsOut => {
-                vec![format!("kubectl -n {namespace} rollout undo statefulset/{}", set.name_any())]
+                vec![undo_rollout(&namespace, "statefulset", &set.name_any())]
             }
             Self::OutdatedPod { member } => vec![delete("pod", member)],
             Self::Overdrawn(Overdraft { quota, resource, used, .. }) => {

@@ -156,7 +156,12 @@ fn ovn_pods_that_are_left_out_or_out_of_reach_stay_and_only_the_second_get_a_not
     let World { views, now, .. } = &unreached.world;
     let look = Look::new(&unreached.state, &unreached.options.choices, views, *now);
     let note = network::restart(look).unwrap().unwrap();
-    assert!(note.contains("oc delete pod -n openshift-ovn-kubernetes"), "{note}");
+    assert!(
+        note.contains(
+            "oc --kubeconfig <FILE of the hosted cluster> delete pod -n openshift-ovn-kubernetes"
+        ),
+        "{note}"
+    );
 }
 
 /// Returns a world whose source has come back after a recovery.

@@ -2,6 +2,8 @@
 //!
 //! Source: the product documentation of hosted control planes, 8.4.4.
 
+use hcp_core::{OtherCluster, ShellCommand};
+
 use super::look::Look;
 use crate::runbooks::decision::{Decision, Next, wait};
 use crate::runbooks::effect::Effect;
@@ -12,10 +14,14 @@ use crate::runbooks::view::network::OVN_NAMESPACE;
 pub(crate) fn restart(look: Look<'_>) -> Decision<Option<String>> {
     match replace_pods(look) {
         Ok(()) => Ok(None),
-        Err(Next::Unreachable(failure)) => Ok(Some(format!(
-            "the OVN pods may not have been restarted ({}); in the hosted cluster, run: oc delete pod -n {OVN_NAMESPACE} --all",
-            failure.text
-        ))),
+        Err(Next::Unreachable(failure)) => {
+            let restart = ShellCommand::new("oc delete pod").flag("-n", OVN_NAMESPACE).arg("--all");
+            Ok(Some(format!(
+                "the OVN pods may not have been restarted ({}); in the hosted cluster, run:\n    {}",
+                failure.text,
+                restart.on_other_cluster(OtherCluster::Hosted)
+            )))
+        }
         Err(next) => Err(next),
     }
 }

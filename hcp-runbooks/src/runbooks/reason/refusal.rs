@@ -1,11 +1,14 @@
 //! Every cause for which a run must not begin or go on. Programs rely on the ids.
 
+use hcp_core::ShellCommand;
 use hcp_core::jiff::Timestamp;
 
+use hcp_etcd::internal::commands::undo_rollout;
 use hcp_etcd::internal::quota::raising;
 use hcp_etcd::internal::references::MissingReference;
 
-use super::placement::{Unplaced, fence, placing};
+use super::Unplaced;
+use super::commands::{enlarge_volume, fence, patch_cluster, placing, remedy_command};
 use super::remedy::{
     ANEW, BY_HAND, Change, GIVE_UP, PLATFORMS, Remedy, STUCK_RECOVERY, TOUCH_NOTHING,
 };
@@ -139,8 +142,8 @@ reasons! {
         problem: "{kind} {namespace}/{name} is being rolled out, and might not start again after a \
             stop",
         remedy: "wait until the rollout has finished; if the rollout is stuck, revert the change that \
-            started it: in the HostedCluster, or else with 'kubectl -n {namespace} rollout undo \
-            {kind}/{name}'",
+            started it: in the HostedCluster, or else with this command",
+        commands on side: [undo_rollout(namespace, kind, name)],
         next: [Wait],
     }
     EtcdScaled { side: Side, replicas: i32, members: i32 } = "etcd-scaled" {
@@ -220,7 +223,7 @@ reasons! {
         place: "Node {node} on the {side}",
         problem: "node {node} does not answer, so its pods cannot be stopped: {pods}",
         remedy: "bring the node back; or make sure that the node is switched off, and confirm that it is off",
-        commands: fence(cluster, node),
+        commands on side: fence(cluster, node),
     }
     CannotStartAgain { name: String, cause: Unplaced, remedy: &'static str } = "cannot-start-again" {
         place: "{namespace}/{name}",
@@ -249,7 +252,7 @@ reasons! {
         problem: "the CA in ConfigMap {namespace}/etcd-ca has not signed the certificates of etcd, \
             so a member that restarts cannot join",
         remedy: "renew the certificates, which restarts etcd and the API servers; you may need no restore then",
-        commands: [format!("hcpctl remedy renew-etcd-certificates {cluster}")],
+        commands: [remedy_command("renew-etcd-certificates", cluster)],
     }
     // The condition under which a remedy is safe does not hold.
     RemedyUnsafe { cause: String } = "remedy-unsafe" {
@@ -279,12 +282,7 @@ reasons! {
         place: "PersistentVolumeClaim {namespace}/data-{member} on the {side}",
         problem: "{member} is down because its disk is full, so the backup does not fit there",
         remedy: "enlarge the volume, and restart the member; etcd may then recover without a restore",
-        commands: [
-            format!(
-                r#"kubectl -n {namespace} patch pvc data-{member} -p '{{"spec":{{"resources":{{"requests":{{"storage":"{size}Gi"}}}}}}}}'"#
-            ),
-            format!("kubectl -n {namespace} delete pod {member}"),
-        ],
+        commands on side: enlarge_volume(namespace, member, *size),
     }
     PauseRemoved { side: Side, object: String, managers: String } = "pause-removed" {
         place: "{object} on the {side}",
@@ -765,10 +763,7 @@ reasons! {
         problem: "Secrets in the backup cannot be read without the encryption key {key}, which the \
             API server does not have",
         remedy: "{remedy}",
-        commands: patch.as_ref().map(|patch| format!(
-            "kubectl -n {} patch hostedcluster {} --type merge -p '{patch}'",
-            cluster.namespace, cluster.name
-        )),
+        commands: patch.as_ref().map(|patch| patch_cluster(cluster, patch)),
     }
     BackupAndMoment = "backup-and-moment" {
         place: "the choices of the run",
@@ -950,12 +945,12 @@ reasons! {
         remedy: "name the release image of the data, or a backup from before the upgrade",
         next: [NameRecoveredRelease, NameBackup],
     }
-    OwnerRecreates { owner: GitOps, objects: String, command: String } = "owner-recreates" {
+    OwnerRecreates { owner: GitOps, objects: String, command: ShellCommand } = "owner-recreates" {
         place: "HostedCluster {cluster} on the source",
         problem: "{owner} owns {objects}, and would create a twin of the cluster on the source",
         remedy: "hand the cluster over: switch off its sync, run this on the source, and only then \
             take these objects out of Git or the policy, with pruning off",
-        commands: [command],
+        commands: [command.clone()],
     }
     MirrorDiffers { pools: String, image: String } = "mirror-differs" {
         place: "Deployment hypershift/operator on the destination",

@@ -8,8 +8,6 @@ use hcp_etcd::backup::Backup;
 
 use crate::NextAction;
 
-pub(super) const RESTART_DNS: &str =
-    "kubectl -n hypershift rollout restart deployment/external-dns";
 pub(super) const BY_HAND: See = See("Rescue by hand", ManualPage("RESCUE"));
 pub(super) const STUCK_RECOVERY: See = See("If a recovery cannot end", ManualPage("RECOVER"));
 pub(super) const PLATFORMS: ManualPage = ManualPage("PLATFORMS");

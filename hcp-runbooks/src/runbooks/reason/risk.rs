@@ -2,10 +2,11 @@
 
 use hcp_core::jiff::SignedDuration;
 
+use hcp_etcd::internal::commands::undo_rollout;
 use hcp_etcd::internal::references::MissingReference;
 
-use super::placement::Unplaced;
-use super::remedy::RESTART_DNS;
+use super::Unplaced;
+use super::commands::{on_side, remedy_command, restart_dns};
 use super::text::reasons;
 use crate::GitOps;
 use crate::NextAction::{MapImage, RepairEtcd, SkipDnsRestart, StopGracefully};
@@ -34,8 +35,8 @@ reasons! {
     TemplateUnproven { name: String } = "template-unproven" {
         place: "Deployment {namespace}/{name}",
         problem: "{name} is being rolled out, and no pod with the new template is ready yet",
-        remedy: "if the new pods do not start, run `kubectl -n {namespace} rollout undo \
-            deployment/{name}` while the restore waits",
+        remedy: "if the new pods do not start, revert the change while the restore waits",
+        commands: [undo_rollout(namespace, "deployment", name)],
     }
     CopyDenied { answer: String } = "copy-denied" {
         place: "the destination",
@@ -46,7 +47,7 @@ reasons! {
         place: "the store",
         problem: "the backup has no OpenShift id, and is not from the etcd that runs now, so it may be \
             from another cluster with the name {cluster}",
-        remedy: "look at its Nodes and namespaces first, with `hcpctl backup get`",
+        remedy: "look at its Nodes and namespaces first, with `hcpctl backup get {cluster}`",
     }
     AdmissionUnproven { name: String, answer: String } = "admission-unproven" {
         place: "{namespace}/{name}",
@@ -95,7 +96,7 @@ reasons! {
         problem: "the cache of external DNS can prolong the downtime by {lifetime:#}, and this run \
             may not restart it",
         remedy: "when the old records are gone, run this on the destination",
-        commands: [RESTART_DNS],
+        commands: [on_side(Side::Destination, restart_dns())],
     }
     EndpointReplaced = "endpoint-replaced" {
         place: "the network of the nodes",
@@ -121,7 +122,7 @@ reasons! {
         place: "the Machines in {namespace}",
         problem: "the Nodes {nodes} are not known to be ready, so their Machines stay paused",
         remedy: "restart their kubelets, and run this command; it releases only Machines whose Node is ready",
-        commands: [format!("hcpctl remedy release-machines {cluster}")],
+        commands: [remedy_command("release-machines", cluster)],
     }
     NodesAbsent { nodes: String } = "nodes-absent" {
         place: "the hosted cluster {cluster}",
@@ -137,7 +138,7 @@ reasons! {
         place: "Pod {namespace}/{member}",
         problem: "etcd has to serve without {member}, because {cause}",
         remedy: "after the restore, give its pod a node; if it does not join, replace it with `hcpctl \
-            etcd repair`, which needs a new volume; until then, one more failure can stop the API",
+            etcd repair {cluster}`, which needs a new volume; until then, one more failure can stop the API",
         next: [RepairEtcd],
     }
     NoWayBack { name: String, cause: Unplaced } = "undo-cannot-start" {

@@ -2,9 +2,12 @@
 
 use std::fmt;
 
+use hcp_core::ShellCommand;
 use serde::Serialize;
 
+use super::commands::on_side;
 use crate::NextAction;
+use crate::runbooks::location::Side;
 
 /// The reason why a runbook refuses, waits or warns.
 ///
@@ -22,6 +25,7 @@ pub struct Reason {
     /// The way out. Each refusal has one. A wait has none if it usually ends by itself.
     pub remedy: Option<String>,
     /// More lines, such as the table of etcd's members, or the commands of the remedy.
+    /// [`ShellCommand::replace_in`] adds your context to these commands.
     pub details: Option<String>,
     /// The choices that the remedy offers. [`NextAction::Wait`] means that a retry can succeed.
     pub next: Vec<NextAction>,
@@ -32,6 +36,16 @@ pub(crate) fn rust_names(actions: &[NextAction]) -> String {
     let offered = actions.iter().filter(|action| **action != NextAction::Wait);
     let names: Vec<_> = offered.map(NextAction::to_string).collect();
     if names.is_empty() { String::new() } else { format!(" (see {})", names.join(" and ")) }
+}
+
+/// Returns one indented line for each command.
+pub(super) fn command_lines(
+    commands: impl IntoIterator<Item = ShellCommand>,
+    side: Side,
+) -> Option<String> {
+    let line = |command| format!("    {}", on_side(side, command));
+    let lines: Vec<_> = commands.into_iter().map(line).collect();
+    if lines.is_empty() { None } else { Some(lines.join("\n")) }
 }
 
 impl fmt::Display for Reason {
@@ -48,15 +62,18 @@ impl fmt::Display for Reason {
 }
 
 /// Defines an enum with the id and the texts of each variant. The texts are format strings, which
-/// can name the fields of the variant, the cluster and its control-plane namespace.
+/// can name the fields of the variant, the cluster and its control-plane namespace. A reason
+/// with a side writes `commands on side`, so that no command gets the context of the other side.
 macro_rules! reasons {
     (@text) => { None };
     (@text $text:literal) => { Some(format!($text)) };
     (@details $($text:literal)?;) => { reasons!(@text $($text)?) };
-    (@details ; $commands:expr) => {{
-        let lines: Vec<_> = $commands.iter().map(|command| format!("    {command}")).collect();
-        (!lines.is_empty()).then(|| lines.join("\n"))
-    }};
+    (@details ; $commands:expr) => {
+        reasons!(@details ; $commands, $crate::runbooks::location::Side::Only)
+    };
+    (@details ; $commands:expr, $side:expr) => {
+        $crate::runbooks::reason::text::command_lines($commands, $side)
+    };
     (@next) => { Vec::new() };
     (@next $next:expr) => { Vec::from($next) };
     (
@@ -67,7 +84,7 @@ macro_rules! reasons {
             problem: $problem:literal,
             $(remedy: $remedy:literal,)?
             $(details: $details:literal,)?
-            $(commands: $commands:expr,)?
+            $(commands $(on $side:ident)?: $commands:expr,)?
             $(next: $next:expr,)?
         })*
     ) => {
@@ -93,7 +110,7 @@ macro_rules! reasons {
                         place: format!($place),
                         problem: hcp_core::redact::text(&format!($problem)).into_owned(),
                         remedy: reasons!(@text $($remedy)?),
-                        details: reasons!(@details $($details)?; $($commands)?),
+                        details: reasons!(@details $($details)?; $($commands $(, *$side)?)?),
                         next: reasons!(@next $($next)?),
                     },)*
                 }

@@ -1,7 +1,8 @@
 //! Everything that a step can wait for. Programs rely on the ids.
 
-use super::placement::{Unplaced, fence, placing};
-use super::remedy::{ANEW, GIVE_UP, RESTART_DNS, Remedy};
+use super::Unplaced;
+use super::commands::{fence, placing, restart_dns};
+use super::remedy::{ANEW, GIVE_UP, Remedy};
 use super::text::reasons;
 use crate::NextAction::{
     ExpectNodes, GiveStoreCa, GiveUpDestination, LeaveSilentNodes, MoveAddressesByHand,
@@ -22,7 +23,7 @@ reasons! {
         place: "Deployment hypershift/external-dns on the {side}",
         problem: "no node reaches the {side}, whose external DNS may have the old records in its cache",
         remedy: "when these records are gone, run this on the {side}",
-        commands: [RESTART_DNS],
+        commands on side: [restart_dns()],
     }
     // Requests
     // A request to a Kubernetes API, etcd or the store has failed, and is repeated.
@@ -120,7 +121,7 @@ reasons! {
         place: "Node {node} on the {side}",
         problem: "node {node} does not answer, so its pods do not terminate: {pods}",
         remedy: "bring the node back; or make sure that the node is switched off, and confirm that it is off",
-        commands: fence(cluster, node),
+        commands on side: fence(cluster, node),
     }
     PodUnplaced { name: String, cause: Unplaced, remedy: &'static str } = "pod-unplaced" {
         place: "{namespace}/{name}",

@@ -5,6 +5,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::runbooks::effect::joined;
+use crate::runbooks::reason::remedy_command;
 use crate::runbooks::view::addresses::Addresses;
 
 /// The fate of the nodes in a recovery. It depends on the platform.
@@ -106,14 +107,12 @@ impl fmt::Display for Recovered {
                 "Machine {name} ({}) stays paused: its node has not reported, or its Agent is missing.",
                 provider_id.as_deref().unwrap_or("no instance")
             )?;
-            writeln!(
-                f,
-                "  When its node is back:    hcpctl remedy adopt-machine {cluster} {name}"
-            )?;
-            writeln!(
-                f,
-                "  If its instance is gone:  hcpctl remedy replace-machine {cluster} {name}"
-            )?;
+            for (case, verb) in [
+                ("when its node is back", "adopt-machine"),
+                ("if its instance is gone", "replace-machine"),
+            ] {
+                writeln!(f, "  next, {case}: {}", remedy_command(verb, cluster).arg(name))?;
+            }
         }
         for node in &self.without_machine {
             writeln!(f, "Node {node} runs without a Machine, so no pool updates or removes it.")?;

@@ -1,5 +1,6 @@
 //! The hand-over of a cluster that Argo CD, Flux or a policy would create again.
 
+use hcp_core::ShellCommand;
 use serde_json::{Value, json};
 
 use crate::runbooks::decision::{Decision, Site, refuse};
@@ -13,8 +14,7 @@ pub(crate) fn have_let_go(site: Site<'_>) -> Decision {
     let roots: Vec<_> = site.roots()?.all().filter(|root| root.owner.is_some()).collect();
     let Some(owner) = roots.last().and_then(|root| root.owner) else { return Ok(()) };
     let ids = roots.iter().rev().map(|root| root.id());
-    let names: Vec<_> =
-        ids.clone().map(|id| format!("{}/{}", id.kind().to_lowercase(), id.name)).collect();
+    let names = ids.clone().map(|id| format!("{}/{}", id.kind().to_lowercase(), id.name));
     let marks = roots.iter().flat_map(|root| &root.owner_marks);
     let marks: Value = marks.map(|key| (*key, Value::Null)).collect();
     // Without any entry, the API server would stop recording the managers of this object.
@@ -23,11 +23,10 @@ pub(crate) fn have_let_go(site: Site<'_>) -> Decision {
         "fieldsType": "FieldsV1", "fieldsV1": { "f:spec": {} },
     }]);
     let metadata = json!({ "annotations": marks, "labels": marks, "managedFields": managers });
-    let command = format!(
-        "kubectl -n {} patch {} --type merge -p '{}'",
-        site.location().target.namespace,
-        names.join(" "),
-        json!({ "metadata": metadata })
-    );
+    let patch = ShellCommand::kubectl(&site.location().target.namespace).arg("patch");
+    let command = names
+        .fold(patch, ShellCommand::arg)
+        .words("--type merge")
+        .flag("-p", json!({ "metadata": metadata }));
     refuse(Refusal::OwnerRecreates { owner, objects: some_of(ids), command })
 }

@@ -1,9 +1,10 @@
 //! Words the next action of a problem as a command of `hcpctl` or `kubectl`, for the page and the terminal.
 
+use std::fmt::Display;
 use std::path::Path;
 use std::sync::Arc;
 
-use hcp_core::OPERATOR_NAMESPACE;
+use hcp_core::{OPERATOR_NAMESPACE, OtherCluster, ShellCommand};
 
 use super::ProblemStatus;
 use super::problem::Problem;
@@ -11,13 +12,12 @@ use crate::NextAction;
 use crate::incidents::ObjectName;
 use crate::runtime::config::StoreConfig;
 
-// A shell refuses a command with one of these parts. That is intended: without its recipients,
-// the command would put a plain snapshot into an encrypted store.
-const UNKNOWN_STORE: &str = "<the flags of the store, with --recipients-file if it is encrypted>";
-const UNKNOWN_RECIPIENTS: &str = "<--recipients-file FILE, if the store is encrypted>";
-const RECIPIENTS: &str = "--recipients-file <FILE with the public keys of the store>";
-const INSIDE: &str = "--kubeconfig <FILE of the hosted cluster>";
-const IDENTITY: &str = "--identity-file <FILE with the private key>";
+// A shell refuses a command with one of these placeholders. That is intended: without its
+// recipients, the command would put a plain snapshot into an encrypted store.
+const UNKNOWN_STORE: &str = "the flags of the store, with --recipients-file if it is encrypted";
+const UNKNOWN_RECIPIENTS: &str = "--recipients-file FILE, if the store is encrypted";
+
+const LARGER_CLAIM: &str = r#"{"spec":{"resources":{"requests":{"storage":"<SIZE>"}}}}"#;
 
 /// The settings of the store of backups, as far as they are known.
 #[derive(Debug, Default)]
@@ -51,86 +51,79 @@ pub(super) fn of_problem(
     status: &ProblemStatus,
     subject: Option<&Subject<'_>>,
 ) -> Option<String> {
-    match (&status.object, status.next_action) {
+    let command = match (&status.object, status.next_action) {
         // A missing object cannot be described. The list shows whether it has another name.
         (Some(missing), Some(NextAction::InspectObject)) if problem.waiter.is_some() => {
-            Some(format!("kubectl{} get {}", place_of(missing), resource_of(&missing.kind)))
+            kubectl_for(missing).arg("get").arg(resource_of(&missing.kind))
         }
-        _ => of(status, subject),
-    }
+        _ => of(status, subject)?,
+    };
+    Some(command.to_string())
 }
 
-fn of(problem: &ProblemStatus, subject: Option<&Subject<'_>>) -> Option<String> {
+fn of(problem: &ProblemStatus, subject: Option<&Subject<'_>>) -> Option<ShellCommand> {
     let action = problem.next_action?;
     if action == NextAction::RunDoctor {
-        return Some("hcpctl doctor".to_owned());
+        return Some(ShellCommand::new("hcpctl doctor"));
     }
     if action == NextAction::ReadOperatorLog {
-        return Some(format!("kubectl -n {OPERATOR_NAMESPACE} logs -l app=operator --tail=200"));
+        return Some(
+            ShellCommand::kubectl(OPERATOR_NAMESPACE).words("logs -l app=operator --tail=200"),
+        );
     }
     let Some(Subject { cluster, namespace, control_plane, backups }) = subject else {
         return of_object(action, problem.object.as_ref()?);
     };
     let BackupSettings { store, are_whole } = backups;
-    let (verb, flags) = match action {
+    let hcpctl = |verb| ShellCommand::new("hcpctl").words(verb).arg(cluster);
+    Some(match action {
         NextAction::InspectPool => {
-            return Some(format!("hcpctl pool status {namespace}/{}", problem.node_pool.as_ref()?));
+            let pool = format!("{namespace}/{}", problem.node_pool.as_ref()?);
+            ShellCommand::new("hcpctl pool status").arg(pool)
         }
-        NextAction::ReadRenewalLog => {
-            return Some(format!(
-                "kubectl -n {control_plane} logs deployment/control-plane-operator --tail=200"
-            ));
+        NextAction::ReadRenewalLog => ShellCommand::kubectl(control_plane)
+            .words("logs deployment/control-plane-operator --tail=200"),
+        NextAction::InspectCluster => hcpctl("status"),
+        NextAction::MeasureEtcd => hcpctl("status").arg("--usage"),
+        NextAction::TryAddress => hcpctl("status").arg("--address"),
+        NextAction::ReleaseMachines => hcpctl("remedy release-machines"),
+        NextAction::MaintainEtcd => hcpctl("etcd maintain"),
+        NextAction::InspectEtcd => hcpctl("etcd status"),
+        NextAction::RepairEtcd => hcpctl("etcd repair"),
+        NextAction::CollectDump => hcpctl("dump"),
+        NextAction::Unpause => with_flag(hcpctl("unpause"), "--owner", &problem.pause_owner),
+        NextAction::TakeBackup if *are_whole => {
+            store.add_write_flags(hcpctl("backup take").arg("--whole"))
         }
-        NextAction::InspectCluster => ("status", Vec::new()),
-        NextAction::MeasureEtcd => ("status", vec!["--usage".to_owned()]),
-        NextAction::TryAddress => ("status", vec!["--address".to_owned()]),
-        NextAction::ReleaseMachines => ("remedy release-machines", Vec::new()),
-        NextAction::MaintainEtcd => ("etcd maintain", Vec::new()),
-        NextAction::InspectEtcd => ("etcd status", Vec::new()),
-        NextAction::RepairEtcd => ("etcd repair", Vec::new()),
-        NextAction::CollectDump => ("dump", Vec::new()),
-        NextAction::Unpause => {
-            ("unpause", problem.pause_owner.iter().map(|owner| flag("owner", owner)).collect())
-        }
-        NextAction::TakeBackup => {
-            let whole = are_whole.then(|| "--whole".to_owned());
-            ("backup take", whole.into_iter().chain(store.flags_to_write()).collect())
-        }
-        NextAction::Salvage => ("backup salvage", store.flags_to_write()),
-        NextAction::ListBackups => ("backup list", store.config().map(place).unwrap_or_default()),
-        NextAction::Restore => ("restore", store.flags_to_restore()),
+        NextAction::TakeBackup => store.add_write_flags(hcpctl("backup take")),
+        NextAction::Salvage => store.add_write_flags(hcpctl("backup salvage")),
+        NextAction::ListBackups => store.add_place(hcpctl("backup list")),
+        NextAction::Restore => store.add_restore_flags(hcpctl("restore")),
         _ => return of_object(action, problem.object.as_ref()?),
-    };
-    Some(flags.iter().fold(format!("hcpctl {verb} {cluster}"), |line, flag| line + " " + flag))
+    })
 }
 
-fn place_of(object: &ObjectName) -> String {
-    let mut place = if object.is_inside { format!(" {INSIDE}") } else { String::new() };
-    place.extend(object.namespace.iter().map(|namespace| format!(" -n {}", quoted(namespace))));
-    place
+fn kubectl_for(object: &ObjectName) -> ShellCommand {
+    let command = with_flag(ShellCommand::new("kubectl"), "-n", &object.namespace);
+    if object.is_inside { command.on_other_cluster(OtherCluster::Hosted) } else { command }
 }
 
-fn of_object(action: NextAction, object: &ObjectName) -> Option<String> {
-    let place = place_of(object);
+fn of_object(action: NextAction, object: &ObjectName) -> Option<ShellCommand> {
     // With its kind in front, no name is taken for a flag.
-    let name = quoted(&format!("{}/{}", resource_of(&object.kind), object.name));
-    let words = match action {
-        NextAction::InspectObject => format!("describe {name}"),
+    let name = format!("{}/{}", resource_of(&object.kind), object.name);
+    let kubectl = |verb| kubectl_for(object).arg(verb).arg(&name);
+    Some(match action {
+        NextAction::InspectObject => kubectl("describe"),
         NextAction::ReadLastLog => {
-            format!("logs {name} -c {} --previous", quoted(object.container.as_ref()?))
+            kubectl("logs").flag("-c", object.container.as_ref()?).arg("--previous")
         }
         NextAction::ReadLog => {
-            format!("logs {name} -c {} --tail=200", quoted(object.container.as_ref()?))
+            kubectl("logs").flag("-c", object.container.as_ref()?).arg("--tail=200")
         }
-        NextAction::RestartPod => format!("delete {name}"),
-        NextAction::ExpandClaim => {
-            format!(
-                r#"patch {name} -p '{{"spec":{{"resources":{{"requests":{{"storage":"<SIZE>"}}}}}}}}'"#
-            )
-        }
+        NextAction::RestartPod => kubectl("delete"),
+        NextAction::ExpandClaim => kubectl("patch").flag("-p", LARGER_CLAIM),
         _ => return None,
-    };
-    Some(format!("kubectl{place} {words}"))
+    })
 }
 
 /// OpenShift has kinds of its own with the names of Cluster API's.
@@ -147,66 +140,70 @@ impl KnownStore {
         }
     }
 
-    fn flags_to_write(&self) -> Vec<String> {
-        let Some(config) = self.config() else { return vec![UNKNOWN_STORE.to_owned()] };
-        let mut flags = place(config);
-        flags.extend(config.kms_key.iter().map(|key| flag("kms-key", key)));
-        flags.extend(config.compression.then(|| "--compression".to_owned()));
-        flags.extend(config.plain_snapshots.then(|| "--plain-snapshots".to_owned()));
-        flags.extend(config.saved_keys.iter().map(|key| flag("saved-key", key)));
-        flags
-            .extend(config.signing_key_file.iter().map(|file| file_flag("signing-key-file", file)));
+    fn add_place(&self, mut command: ShellCommand) -> ShellCommand {
+        let Some(config) = self.config() else { return command };
+        command = with_url(command, "--store", &config.url);
+        command = with_flag(command, "--region", &config.region);
+        if let Some(url) = &config.endpoint {
+            command = with_url(command, "--endpoint", url);
+        }
+        with_file(command, "--trusted-keys-file", config.trusted_keys_file.as_deref())
+    }
+
+    fn add_write_flags(&self, command: ShellCommand) -> ShellCommand {
+        let Some(config) = self.config() else { return command.placeholder(UNKNOWN_STORE) };
+        let mut command = with_flag(self.add_place(command), "--kms-key", &config.kms_key);
+        if config.compression {
+            command = command.arg("--compression");
+        }
+        if config.plain_snapshots {
+            command = command.arg("--plain-snapshots");
+        }
+        command = with_flag(command, "--saved-key", &config.saved_keys);
+        command = with_file(command, "--signing-key-file", config.signing_key_file.as_deref());
         if let Some(file) = &config.recipients_file {
-            flags.push(file_flag("recipients-file", file));
+            command.flag("--recipients-file", file.display())
         } else if !config.recipients.is_empty() {
-            flags.push(RECIPIENTS.to_owned());
+            command.arg("--recipients-file").placeholder("FILE with the public keys of the store")
         } else if matches!(self, Self::OfReader(_)) {
-            flags.push(UNKNOWN_RECIPIENTS.to_owned());
+            command.placeholder(UNKNOWN_RECIPIENTS)
+        } else {
+            command
         }
-        flags
     }
 
-    fn flags_to_restore(&self) -> Vec<String> {
-        let Some(config) = self.config() else { return Vec::new() };
+    fn add_restore_flags(&self, command: ShellCommand) -> ShellCommand {
+        let Some(config) = self.config() else { return command };
         let has_recipients = config.recipients_file.is_some() || !config.recipients.is_empty();
-        let mut flags = place(config);
+        let command = self.add_place(command);
         if let Some(file) = &config.identity_file {
-            flags.push(file_flag("identity-file", file));
+            command.flag("--identity-file", file.display())
         } else if has_recipients && !config.plain_snapshots {
-            flags.push(IDENTITY.to_owned());
+            command.arg("--identity-file").placeholder("FILE with the private key")
+        } else {
+            command
         }
-        flags
     }
-}
-
-fn place(config: &StoreConfig) -> Vec<String> {
-    let mut flags = vec![url_flag("store", &config.url)];
-    flags.extend(config.region.iter().map(|region| flag("region", region)));
-    flags.extend(config.endpoint.iter().map(|url| url_flag("endpoint", url)));
-    flags.extend(config.trusted_keys_file.iter().map(|file| file_flag("trusted-keys-file", file)));
-    flags
 }
 
 /// Leaves out a URL that may have a password or a token. The page has no login.
-fn url_flag(name: &str, url: &str) -> String {
-    if url.contains(['@', '?', '#']) { format!("--{name} <URL>") } else { flag(name, url) }
-}
-
-fn file_flag(name: &str, file: &Path) -> String {
-    flag(name, &file.to_string_lossy())
-}
-
-fn flag(name: &str, value: &str) -> String {
-    let gap = if value.starts_with('-') { '=' } else { ' ' };
-    format!("--{name}{gap}{}", quoted(value))
-}
-
-/// Quotes a value for a shell. Tenants choose the owner of a pause, and the names of their objects.
-pub(super) fn quoted(value: &str) -> String {
-    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_./:".contains(letter);
-    if !value.is_empty() && value.chars().all(is_plain) {
-        value.to_owned()
+fn with_url(command: ShellCommand, flag: &str, url: &str) -> ShellCommand {
+    if url.contains(['@', '?', '#']) {
+        command.arg(flag).placeholder("URL")
     } else {
-        format!("'{}'", value.replace('\'', r"'\''"))
+        command.flag(flag, url)
     }
+}
+
+fn with_file(command: ShellCommand, flag: &str, file: Option<&Path>) -> ShellCommand {
+    with_flag(command, flag, file.map(Path::display))
+}
+
+/// Adds the flag once for each value.
+fn with_flag(
+    command: ShellCommand,
+    flag: &str,
+    values: impl IntoIterator<Item = impl Display>,
+) -> ShellCommand {
+    values.into_iter().fold(command, |command, value| command.flag(flag, value))
 }

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use hcp_core::ShellCommand;
+
 use super::ProblemStatus;
-use super::command::quoted;
 use crate::NextAction;
 use crate::incidents::ObjectName;
 
@@ -51,14 +52,16 @@ impl Places {
         let index = if object.is_inside { &self.hosted } else { &self.management };
         let (origin, line) =
             index.get(&ObjectName { container: None, is_inside: false, ..object })?;
-        match &**origin {
-            Origin::Stream => None,
-            Origin::File(path) => Some(format!("less +{line} {}", argument(path))),
-            Origin::Gzip(path) => Some(format!("gzip -dc {} | less +{line}", argument(path))),
+        let less = ShellCommand::new("less").arg(format_args!("+{line}"));
+        let unpack = match &**origin {
+            Origin::Stream => return None,
+            Origin::File(path) => return Some(less.arg(argument(path)).to_string()),
+            Origin::Gzip(path) => ShellCommand::new("gzip -dc").arg(argument(path)),
             Origin::Archive { path, entry } => {
-                Some(format!("tar -xOf {} -- {} | less +{line}", argument(path), quoted(entry)))
+                ShellCommand::new("tar -xOf").arg(argument(path)).arg("--").arg(entry)
             }
-        }
+        };
+        Some(format!("{unpack} | {less}"))
     }
 }
 
@@ -66,5 +69,5 @@ impl Places {
 fn argument(path: &Path) -> String {
     let text = path.to_string_lossy();
     let is_ambiguous = path.is_relative() && (text.starts_with(['-', '+']) || text.contains(':'));
-    quoted(&format!("{}{text}", if is_ambiguous { "./" } else { "" }))
+    format!("{}{text}", if is_ambiguous { "./" } else { "" })
 }

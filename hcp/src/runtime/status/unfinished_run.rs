@@ -1,5 +1,6 @@
 //! [`UnfinishedRun`]: the journal of a runbook. In its last step, a run has no pause that would show it.
 
+use hcp_core::ShellCommand;
 use hcp_core::jiff::{SignedDuration, Timestamp};
 use hcp_runbooks::internal::journal::Position;
 use k8s_openapi::api::coordination::v1::Lease;
@@ -21,15 +22,25 @@ impl UnfinishedRun {
     /// Returns `None` for a Lease without a journal.
     pub(crate) fn of(lease: &Lease, cluster: &str) -> Option<Self> {
         let Position { runbook, step, is_undo, .. } = Position::of(lease)?;
-        let (undo, flag) = if is_undo { ("the undo of ", " --undo") } else { ("", "") };
+        let (undo, flag) = if is_undo { ("the undo of ", "--undo") } else { ("", "") };
+        let start = |verb| ShellCommand::new("hcpctl").arg(verb).arg(cluster);
         let command = match runbook.as_deref() {
-            Some(verb @ ("restore" | "move")) => Some(format!("{verb} {cluster}")),
-            Some("recovery") => Some(format!("recover {cluster} --source-is-off")),
+            Some("restore") => Some(start("restore")),
+            Some("move") => Some(start("move").arg("--to-context").placeholder("CONTEXT")),
+            Some("recovery") => Some(start("recover").arg("--source-is-off")),
             _ => None,
         };
         let remedy = command.map_or_else(
-            || "repeat the interrupted command, with the version that wrote the journal last".to_owned(),
-            |command| format!("repeat `hcpctl {command}{flag}` with the other flags of the interrupted command"),
+            || {
+                "repeat the interrupted command, with the version that wrote the journal last"
+                    .to_owned()
+            },
+            |command| {
+                format!(
+                    "repeat `{}` with the other flags of the interrupted command",
+                    command.words(flag)
+                )
+            },
         );
         let runbook = quote(runbook.as_deref().unwrap_or("restore, move or recovery"));
         let step = quote(step.as_deref().unwrap_or("unknown"));
