@@ -30,11 +30,18 @@ fn hcpctl(line: &str) -> Command {
     command
 }
 
-/// Checks the exit code, and returns standard output and standard error.
+/// Checks the exit code and the printed commands, and returns standard output and standard error.
 fn ends(command: &mut Command, code: i32) -> (String, String) {
     let Output { status, stdout, stderr } = command.output().unwrap();
     let [out, err] = [stdout, stderr].map(|bytes| String::from_utf8(bytes).unwrap());
     assert_eq!(status.code(), Some(code), "{command:?}\n{out}{err}");
+    #[cfg(target_os = "linux")]
+    if command.get_program() == env!("CARGO_BIN_EXE_hcpctl") {
+        for output in [&out, &err] {
+            let checked = hcp_testkit::manual::check_printed_commands(command, output);
+            assert_eq!(checked, Ok(()), "{command:?}\n{output}");
+        }
+    }
     (out, err)
 }
 

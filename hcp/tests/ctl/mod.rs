@@ -10,6 +10,7 @@ use std::process::{Child, Command, Stdio};
 use std::{env, fs, thread};
 
 use hcp_testkit::KubeEnv;
+use hcp_testkit::manual::check_printed_commands;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::task::spawn_blocking;
@@ -104,7 +105,17 @@ impl Ctl {
         let printed = reading.await.unwrap();
         eprint!("{}", printed.out);
         assert_eq!(child.wait().unwrap().code(), Some(code), "hcpctl {line}\n{}", printed.err);
-        printed
+        let mut caller = self.command(program());
+        caller.args(line.split_whitespace());
+        // A release has neither the caller's flags in its commands nor `--parse-only`.
+        if code != 130 || env::var_os("HCPCTL_RELEASED").is_none() {
+            for output in [&printed.out, &printed.err] {
+                assert_eq!(check_printed_commands(&caller, output), Ok(()), "hcpctl {line}");
+            }
+        }
+        // Snapshots and pages show the commands without the temporary path.
+        let flag = format!(" --kubeconfig {}", self.kubeconfig.display());
+        Printed { out: printed.out.replace(&flag, ""), err: printed.err.replace(&flag, "") }
     }
 
     /// Prepares a program in the directory and with the variables of this user.

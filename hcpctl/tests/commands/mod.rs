@@ -4,8 +4,10 @@ mod dump;
 mod events;
 pub(crate) mod gates;
 mod metrics;
+mod pasting;
 mod samples;
 mod scale;
+mod secrets;
 mod upgrade;
 
 use std::io::{BufRead as _, BufReader, read_to_string};
@@ -63,7 +65,9 @@ async fn status_names_a_run_without_a_pause(site: &Site<'_>) {
         json!({ "metadata": { "name": "hcp-runbook", "annotations": { "hcp/runbook": journal } } });
     site.create("runs-prod", "coordination.k8s.io/v1", "Lease", lease).await;
     let status = site.run("status runs/prod", 1);
-    for words in ["a restore is unfinished (step: stop-servers)", "`hcpctl restore runs/prod`"] {
+    for words in
+        ["a restore is unfinished (step: stop-servers)", "`hcpctl restore runs/prod --kubeconfig /"]
+    {
         assert!(status.contains(words), "{status}");
     }
     let fleet = site.run("status -n runs -o json", 1);
