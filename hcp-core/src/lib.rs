@@ -13,8 +13,8 @@
 //! | read files and directories; write YAML | [`input`], [`yaml::to_string`] |
 //! | use the custom resources and their definitions | [`api`] |
 //! | read conditions | [`conditions::find`] |
-//! | remove secrets from a message | [`redact::text`] |
-//! | add your `--context` to the commands in a message | [`ShellCommand::replace_in`] |
+//! | remove secrets from a message | [`redact`] |
+//! | add your `--context` to the commands in a message | [`ShellCommand`] |
 //!
 //! Every check returns a [`Report`] of [`Finding`]s. A finding names the place, the broken [`Rule`] and the remedy.
 //!

@@ -117,6 +117,7 @@ pub struct Runtime {
     tasks: Vec<(Scope, Work)>,
     registry: Registry,
     root_registry: Registry,
+    context_name: Option<String>,
     metrics_listener: Option<MetricsListener>,
     proxy: Option<FleetProxy>,
     /// Registered by the first proxy.
@@ -139,6 +140,7 @@ impl Runtime {
             tasks: Vec::new(),
             registry: Registry::with_prefix("hcp"),
             root_registry: Registry::default(),
+            context_name: None,
             metrics_listener: None,
             proxy: None,
             proxy_metrics: None,
@@ -257,6 +259,13 @@ impl Runtime {
         self
     }
 
+    /// Adds `--context` with this name to the commands on the status page.
+    #[must_use]
+    pub fn with_context_name(mut self, name: Option<String>) -> Self {
+        self.context_name = name;
+        self
+    }
+
     /// Works until `stop` is cancelled. Serves the status page and the metrics at `admin` meanwhile.
     pub fn run(self, admin: TcpListener, stop: CancellationToken) -> BoxFuture<'static, ()> {
         Box::pin(self.work(admin, stop))
@@ -271,6 +280,7 @@ impl Runtime {
             tasks: mut own_tasks,
             mut registry,
             mut root_registry,
+            context_name,
             metrics_listener,
             proxy,
             ..
@@ -318,7 +328,7 @@ impl Runtime {
             reads_user_view: false,
             step: PAGE_STEP,
         };
-        let live = Live { board: Arc::clone(&board), registry, inspection };
+        let live = Live { board: Arc::clone(&board), registry, inspection, context: context_name };
         let routes = Arc::new(Routes::Live(Box::new(live)));
         own_tasks.extend(metrics_listener.map(|listener| listener.task(Arc::clone(&routes))));
         for (scope, work) in own_tasks.into_iter().chain(keeper) {

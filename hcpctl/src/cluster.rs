@@ -21,7 +21,7 @@ pub(crate) struct Kube {
     pub(crate) kubeconfig: Option<PathBuf>,
     /// The context in that kubeconfig
     #[arg(long, global = true)]
-    context: Option<String>,
+    pub(crate) context: Option<String>,
     /// The namespace of the cluster or pool; for backup get and diff, that of the objects
     #[arg(long, short, global = true)]
     pub(crate) namespace: Option<String>,

@@ -28,7 +28,8 @@ pub(crate) fn with_flags(flags: ShellCommand, replaced: &[&str]) -> String {
     if invocation::has_any(replaced) {
         format!("run `{}`", invocation::without(replaced).append(flags))
     } else {
-        format!("add {flags}")
+        // As in the other hints, a value to fill in is a word in capitals.
+        format!("add {flags}").replace(['<', '>'], "")
     }
 }
 

@@ -53,6 +53,7 @@ impl Serve {
         }
         let management = kube.connect().await?;
         let runtime = Runtime::from_config(management.client.clone(), &config)?;
+        let runtime = runtime.with_context_name(kube.context.clone());
         let listener = listen(&config).await?;
         note(format!(
             "management cluster: {management}\nstatus page: http://{}/",

@@ -91,6 +91,9 @@ pub struct FleetStatus {
     /// Advice that belongs to no single cluster.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notices: Vec<StatusNotice>,
+    /// The context in the commands of the page.
+    #[serde(skip)]
+    pub(crate) context: Option<String>,
 }
 
 /// The status of one hosted cluster. `Display` prints all details.

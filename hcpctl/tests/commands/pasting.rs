@@ -1,8 +1,10 @@
 //! A shell runs printed commands. Its current context is a second cluster with the same names.
 
 use std::fs;
+use std::io::{BufRead as _, BufReader, Write as _, read_to_string};
+use std::net::TcpStream;
 use std::path::Path;
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 use hcp_testkit::manual::printed_commands;
 use hcp_testkit::{KubeEnv, eventually, find_asset};
@@ -35,6 +37,22 @@ async fn a_pasted_command_leaves_the_current_context_alone() {
     let scale = printed(&mut with_flags("etcd status --statefulset db/kv"), 3, "kubectl");
     ends(&mut paste(&scale.replace("<NUMBER>", "3"), &staging), 0);
     assert_eq!(state(&sites[0]).await[0]["spec"]["replicas"], 3);
+
+    let mut serve = with_flags("serve --listen 127.0.0.1:0");
+    let mut serve = Running(serve.stderr(Stdio::piped()).spawn().unwrap());
+    let mut log = BufReader::new(serve.0.stderr.as_mut().unwrap()).lines().map(Result::unwrap);
+    let page =
+        log.find_map(|line| Some(line.strip_prefix("status page: http://")?.replace('/', "")));
+    let shows_command = async || {
+        Some(get(page.as_ref()?, "/clusters/clusters/prod"))
+            .filter(|page| page.contains("hcpctl unpause"))
+    };
+    let shown = eventually("the page", CHANGE_TIMEOUT, shows_command).await.unwrap();
+    for command in ["status clusters/prod", "unpause clusters/prod --owner sre"] {
+        assert!(shown.contains(&format!("hcpctl {command} --context prod")), "{shown}");
+    }
+    drop(log);
+    drop(serve);
 
     // The second terminal has another `KUBECONFIG`.
     let mut status = hcpctl("status clusters/prod --no-etcd");
@@ -77,6 +95,12 @@ fn printed(caller: &mut Command, code: i32, words: &str) -> String {
     let (out, err) = ends(caller, code);
     let output = err + &out;
     printed_commands(&output).into_iter().find(|command| command.contains(words)).expect(&output)
+}
+
+fn get(address: &str, path: &str) -> String {
+    let mut server = TcpStream::connect(address).unwrap();
+    write!(server, "GET {path} HTTP/1.0\r\n\r\n").unwrap();
+    read_to_string(server).unwrap()
 }
 
 fn shell(command: &str) -> Command {

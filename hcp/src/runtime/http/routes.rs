@@ -30,6 +30,8 @@ pub(crate) struct Live {
     pub(crate) registry: Registry,
     /// The way to the details of one cluster.
     pub(crate) inspection: Inspection,
+    /// The context that the commands on the page name.
+    pub(crate) context: Option<String>,
 }
 
 impl Routes {
@@ -96,7 +98,9 @@ impl Routes {
 
     fn fleet(&self) -> FleetStatus {
         match self {
-            Self::Live(live) => live.board.observe().judge(SystemClock.now()),
+            Self::Live(live) => {
+                live.board.observe().judge(SystemClock.now()).in_context(live.context.as_deref())
+            }
             Self::Files(fleet) => (**fleet).clone(),
         }
     }
@@ -111,7 +115,7 @@ impl Routes {
         for cluster in &mut fleet.clusters {
             live.inspection.add_to(cluster).await;
         }
-        Some(fleet.judge(SystemClock.now()))
+        Some(fleet.judge(SystemClock.now()).in_context(live.context.as_deref()))
     }
 }
 

@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use hcp_core::{OPERATOR_NAMESPACE, OtherCluster, ShellCommand};
 
-use super::ProblemStatus;
 use super::problem::Problem;
+use super::{FleetStatus, ProblemStatus};
 use crate::NextAction;
 use crate::incidents::ObjectName;
 use crate::runtime::config::StoreConfig;
@@ -43,6 +43,30 @@ pub(crate) struct Subject<'a> {
     pub(crate) namespace: &'a str,
     pub(crate) control_plane: &'a str,
     pub(crate) backups: &'a BackupSettings,
+}
+
+impl FleetStatus {
+    /// Adds a context to the command of each problem.
+    pub(crate) fn in_context(mut self, context: Option<&str>) -> Self {
+        let mut problems: Vec<_> = self.problems.iter_mut().collect();
+        problems.extend(self.shared.iter_mut().map(|shared| &mut shared.worst));
+        for cluster in &mut self.clusters {
+            problems.extend(&mut cluster.problems);
+            problems.extend(cluster.accepted.iter_mut().map(|accepted| &mut accepted.problem));
+        }
+        let complete = |command: ShellCommand| command.on_cluster(None, context);
+        for problem in problems.into_iter().filter(|_| context.is_some()) {
+            for text in problem.command.iter_mut().chain([&mut problem.message]) {
+                *text = ShellCommand::replace_in(text, complete).into_owned();
+            }
+        }
+        Self { context: context.map(str::to_owned), ..self }
+    }
+
+    /// Returns the command that shows one cluster in the terminal.
+    pub(crate) fn status_command(&self, cluster: &str) -> ShellCommand {
+        ShellCommand::new("hcpctl status").arg(cluster).on_cluster(None, self.context.as_deref())
+    }
 }
 
 /// Returns the command for a problem of a cluster, or of the process.

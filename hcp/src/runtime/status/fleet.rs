@@ -179,6 +179,7 @@ impl FleetObservation {
             is_complete: self.is_complete,
             is_stale: self.freshness != Freshness::Fresh,
             is_from_files: false,
+            context: None,
             problems: problems.into_iter().map(|problem| self.advise(problem, now)).collect(),
             shared: shared::among(&clusters),
             notices,

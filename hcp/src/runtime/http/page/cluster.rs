@@ -24,7 +24,7 @@ pub(crate) fn cluster(fleet: &FleetStatus, status: &ClusterStatus) -> String {
             div.title {
                 h1 { (status.cluster) } (badge(status.severity, status.severity.name()))
                 // For a dump, this command would ask whichever cluster is current.
-                @if !fleet.is_from_files { code.next { "hcpctl status " (status.cluster) } }
+                @if !fleet.is_from_files { code.next { (fleet.status_command(&status.cluster)) } }
             }
             p.muted { "Version " (version) " · rollout " (rollout) " · control plane in " (status.control_plane_namespace) }
             @for own in &status.problems { (problem(own, &html! {}, fleet.time)) }

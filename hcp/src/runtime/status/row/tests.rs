@@ -407,6 +407,7 @@ fn a_backup_that_was_imported_without_a_time_has_no_age() {
         is_complete: true,
         is_stale: false,
         is_from_files: false,
+        context: None,
         problems: Vec::new(),
         clusters,
         standby: None,
