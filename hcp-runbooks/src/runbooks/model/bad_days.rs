@@ -139,7 +139,6 @@ impl Trouble {
 fn follow(reason: &Reason, world: &mut World) -> bool {
     match reason.id {
         "pause-removed" => return std::mem::take(&mut world.hidden[SOURCE].removes_pauses),
-        "workload-rolls-out" => world.hidden[SOURCE].has_broken_template = false,
         "pods-denied" => world.views.sites[SOURCE].denials.clear(),
         // The person restarts only one of the kubelets before the command.
         "machines-held" => {
@@ -150,7 +149,7 @@ fn follow(reason: &Reason, world: &mut World) -> bool {
         _ => {}
     }
     let lines = reason.details.iter().flat_map(|details| details.lines());
-    let mut has_acted = matches!(reason.id, "workload-rolls-out" | "pods-denied");
+    let mut has_acted = reason.id == "pods-denied";
     for line in lines {
         match &line.split_whitespace().collect::<Vec<_>>()[..] {
             ["kubectl", "-n", _, words @ ..] | ["kubectl", words @ ..] => kubectl(words, world),
@@ -184,6 +183,7 @@ fn kubectl(words: &[&str], world: &mut World) {
     match words {
         ["uncordon", name] => nodes.find(|node| node.name == *name).unwrap().taints.clear(),
         ["delete", "pod", _] => {}
+        ["rollout", "undo", _] => world.hidden[SOURCE].has_broken_template = false,
         ["patch", "pvc", claim, ..] => view.full_disks.retain(|member| !claim.ends_with(member)),
         ["patch", "resourcequota", ..] => view.overdrafts.clear(),
         ["patch", "hostedcluster/prod", ..] => view.cluster().root.owner = None,
