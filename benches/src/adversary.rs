@@ -154,11 +154,7 @@ impl Workload {
         });
         let rules = "- {action: drop, source_labels: [__name__], regex: 'container_.*[147]_total'}\n\
                      - {action: drop, source_labels: [id, pod], regex: '.+;'}\n";
-        Self {
-            name: "long labels with a new id in every line, adversarial",
-            rules: rules.to_owned(),
-            payload,
-        }
+        Self { name: "a new id in every line, long labels", rules: rules.to_owned(), payload }
     }
 
     /// The same exposition with 200 rules. Half of them read only the metric name, and half read other labels.
