@@ -174,7 +174,9 @@ impl ServerTls {
         self.0.config.reload()
     }
 
-    pub(super) fn config(&self) -> Arc<ServerConfig> {
+    /// Returns the settings for the next connection, with the present certificate.
+    #[must_use]
+    pub fn config(&self) -> Arc<ServerConfig> {
         self.0.config.current()
     }
 }
@@ -230,7 +232,7 @@ impl Side for ClientConfig {
 }
 
 impl Side for ServerConfig {
-    const SUBJECT: &'static str = "the certificate of the metrics proxy";
+    const SUBJECT: &'static str = "the certificate for scrapers";
 
     fn build(pems: &Pems, auth: Option<ClientAuth>) -> Result<Self, TlsError> {
         let builder = Self::builder_with_provider(provider()?)

@@ -43,7 +43,7 @@ impl BearerToken {
     pub fn from_file(file: impl AsRef<Path>) -> io::Result<Self> {
         let source = file.as_ref().to_owned();
         let load = move || Self::parse(&fs::read_to_string(&source)?).map_err(io::Error::other);
-        Reloading::load("the token of the metrics proxy", [file], load).map(Self)
+        Reloading::load("the token for scrapers", [file], load).map(Self)
     }
 
     fn parse(text: &str) -> Result<Arc<[String]>, WeakToken> {
@@ -62,7 +62,9 @@ impl BearerToken {
         Ok(tokens.into())
     }
 
-    pub(super) fn is_in(&self, headers: &HeaderMap) -> bool {
+    /// Returns `true` if the header `Authorization` has one of the present tokens.
+    #[must_use]
+    pub fn is_in(&self, headers: &HeaderMap) -> bool {
         let value = headers.get(AUTHORIZATION).and_then(|value| value.to_str().ok());
         value.and_then(|value| value.split_once(' ')).is_some_and(|(scheme, token)| {
             scheme.eq_ignore_ascii_case("bearer")

@@ -1,7 +1,6 @@
 //! The status address: its server, routes, pages and metrics. Nothing here changes a cluster.
 
 pub(crate) mod admin;
-mod credentials;
 pub(crate) mod listener;
 pub(crate) mod metrics;
 pub(crate) mod page;

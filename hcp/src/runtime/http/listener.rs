@@ -1,8 +1,10 @@
 //! [`MetricsListener`]: the address for Prometheus and the kubelet, without the status page.
 
 use std::net::SocketAddr;
+use std::path::Path;
 use std::sync::Arc;
 
+use hcp_metrics::proxy::{BearerToken, ServerTls};
 use http::header::WWW_AUTHENTICATE;
 use http::{HeaderValue, Request, Response, StatusCode};
 use hyper::body::Incoming;
@@ -11,8 +13,8 @@ use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 
 use super::admin;
-use super::credentials::{self, CertificateFiles, TokenFile};
 use super::routes::{Routes, TEXT, response};
+use crate::causes::causes;
 use crate::runtime::status::problem::Scope;
 use crate::runtime::tasks::supervisor::Work;
 use crate::runtime::{ConfigError, Error, MetricsConfig};
@@ -20,15 +22,25 @@ use crate::runtime::{ConfigError, Error, MetricsConfig};
 #[derive(Clone)]
 pub(crate) struct MetricsListener {
     address: SocketAddr,
-    token: Option<TokenFile>,
-    certificate: Option<CertificateFiles>,
+    token: Option<BearerToken>,
+    certificate: Option<ServerTls>,
 }
 
 impl MetricsListener {
     pub(crate) fn open(config: &MetricsConfig) -> Result<Self, ConfigError> {
-        let token = config.token_file.as_deref().map(credentials::token).transpose()?;
+        let read_token = |file: &Path| {
+            BearerToken::from_file(file).map_err(|error| ConfigError::File {
+                key: "metrics.token_file",
+                problem: format!("{}: {error}", file.display()),
+            })
+        };
+        let token = config.token_file.as_deref().map(read_token).transpose()?;
         let certificate = match (&config.certificate_file, &config.key_file) {
-            (Some(certificate), Some(key)) => Some(credentials::certificate(certificate, key)?),
+            (Some(certificate), Some(key)) => {
+                Some(ServerTls::from_files(certificate, key).map_err(|error| {
+                    ConfigError::File { key: "metrics.certificate_file", problem: causes(&error) }
+                })?)
+            }
             _ => None,
         };
         Ok(Self { address: config.listen, token, certificate })
@@ -54,14 +66,14 @@ impl MetricsListener {
         let Some(certificate) = &self.certificate else {
             return admin::converse(stream, answer).await;
         };
-        match TlsAcceptor::from(certificate.current()).accept(stream).await {
+        match TlsAcceptor::from(certificate.config()).accept(stream).await {
             Ok(stream) => admin::converse(stream, answer).await,
             Err(error) => tracing::debug!(%error, "a TLS handshake for metrics has failed"),
         }
     }
 
     fn admits(&self, request: &Request<Incoming>) -> bool {
-        self.token.as_ref().is_none_or(|file| credentials::has_token(request.headers(), file))
+        self.token.as_ref().is_none_or(|token| token.is_in(request.headers()))
     }
 
     async fn answer(&self, request: Request<Incoming>, routes: &Routes) -> Response<String> {
