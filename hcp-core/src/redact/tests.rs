@@ -21,6 +21,26 @@ fn an_ipv6_address_is_no_password() {
 }
 
 #[test]
+fn the_cause_after_the_name_of_a_secret_stays() {
+    for message in [
+        "failed to retrieve credentials: AccessDenied: Not authorized to assume the role",
+        "failed to refresh the token: InvalidIdentityToken: No provider was found",
+        r#"MountVolume.SetUp failed for volume "pull-secret" : secret "pull-secret" not found"#,
+        r#"MountVolume.SetUp failed for volume "token" : failed to fetch token"#,
+        r#"secret "kas-server-crt-2027-01-04-abcdef" not found"#,
+    ] {
+        assert_eq!(text(message), message);
+    }
+    for message in [
+        "Provided auth token [9fK2mQ7xLp4Zr8Tb1Vc6] does not match",
+        "bad token: xLp4ZrTb: try again",
+        r#"{"token" : "xLp4"}"#,
+    ] {
+        assert!(!text(message).contains("xLp4"), "{}", text(message));
+    }
+}
+
+#[test]
 fn in_our_own_sentences_only_urls_change() {
     let own = r#"secret="pull" has no key password: add it to quay.io/a:4.17@sha256:12, see https://a/b#c"#;
     assert_eq!(urls(own), own);

@@ -82,7 +82,7 @@ pub(super) static TEMPLATE: LazyLock<Regex> = LazyLock::new(|| {
 });
 
 /// The forms of secrets in a text, in the order in which they are looked for.
-static RULES: LazyLock<[Rule; 19]> = LazyLock::new(|| {
+static RULES: LazyLock<[Rule; 20]> = LazyLock::new(|| {
     let key = r"[A-Z0-9 %+]*PRIVATE(?: |%20|\+)KEY(?:(?: |%20|\+)BLOCK)?-----";
     let private_key = format!("(?s)-----BEGIN{key}.*?(?:-----END{key}|$)");
     // Tokens are ASCII. With `\w`, each repetition would copy an automaton for all of Unicode.
@@ -153,6 +153,10 @@ static RULES: LazyLock<[Rule; 19]> = LazyLock::new(|| {
             if is_name { &found[0] } else { REDACTED }.to_owned()
         }),
         (regex(header), self::header),
+        // A server repeats the token that it refuses. The name of an object has no capitals.
+        (regex(r#"(\b(?i:token|secret|key)[ \t]+[\[("'\\]*)([A-Za-z0-9+/=_-]{20,})"#), |found| {
+            if is_random(&found[2]) { second(found) } else { found[0].to_owned() }
+        }),
         (regex(setting), second),
         (regex(&pair), second),
         (ASSIGNMENT.clone(), assignment),
@@ -272,6 +276,16 @@ fn is_word(text: &str) -> bool {
         && text.bytes().skip(1).all(|byte| byte.is_ascii_lowercase() || b"-/.".contains(&byte))
 }
 
+/// Returns `true` for the code with which the next error of a chain begins, such as `AccessDenied:`.
+fn is_error_code(text: &str) -> bool {
+    let Some(code) = text.strip_suffix(':') else { return false };
+    let Some(rest) = code.strip_prefix(|first: char| first.is_ascii_uppercase()) else {
+        return false;
+    };
+    let mut words = rest.split(|letter: char| letter.is_ascii_uppercase());
+    words.all(|word| !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_lowercase()))
+}
+
 /// Returns `true` for the path of a file, and for a reference such as `clusters/pull-secret-2`.
 fn is_path(text: &str) -> bool {
     let is_allowed = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit();
@@ -291,10 +305,15 @@ fn assignment(found: &Captures<'_>) -> String {
     let (key, sep, value) = (&found["key"], &found["sep"], &found["value"]);
     let bare = value.trim_matches(|c| r#"\"'{}[]()<>,;:"#.contains(c));
     let is_password = key.to_ascii_lowercase().contains("pass");
-    let is_sentence = sep.ends_with(": ") && !sep.contains(['"', '\'']) && is_word(bare);
+    let is_prose = is_word(bare) || is_error_code(value);
+    let is_sentence = sep.ends_with(": ") && !sep.contains(['"', '\'']) && is_prose;
+    // The kubelet writes `volume "pull-secret" : secret "pull-secret" not found`.
+    let is_of_volume = sep.ends_with("\" : ")
+        && matches!(value, "secret" | "configmap" | "failed" | "object" | "references");
     let can_be_path = bare.starts_with('/') || key.eq_ignore_ascii_case("secret");
     if matches!(bare, "" | "null" | "nil" | "true" | "false" | "redacted")
         || is_reference(key)
+        || is_of_volume
         || (!is_password && (is_sentence || (can_be_path && is_path(bare))))
     {
         return found[0].to_owned();
