@@ -44,7 +44,9 @@ pub enum ScrapeError {
     #[error("the target responded with the content encoding `{0}`; make it use gzip or none")]
     Encoding(String),
     /// The connection failed before the end of the response.
-    #[error("the connection failed before the end of the response; see the log of the target")]
+    #[error(
+        "the connection failed before the end of the response; see the log of the target, which may have refused the client certificate"
+    )]
     Transport(#[source] hyper::Error),
     /// The response ended in the middle of a line.
     #[error("the response ends in the middle of a line; see the log of the target")]
