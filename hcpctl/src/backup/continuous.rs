@@ -121,9 +121,6 @@ async fn record(recorder: Recorder, stop: CancellationToken) -> Result<Exit> {
         return Err(Exit::Failed.because("nothing was recorded"));
     };
     note(format!("recorded until {time:.3}, revision {}", state.revision));
-    if time < stopped {
-        note("warning: later writes are not recorded");
-    }
     Ok(Exit::refused_unless(time >= stopped))
 }
 

@@ -21,7 +21,8 @@ use crate::exit::causes;
 use crate::invocation::complete_commands;
 
 /// The names of the events of `hcp-etcd` that a protector logs by default.
-const MILESTONES: [&str; 3] = ["backup-taken", "backup-abandoned", "drill-passed"];
+const MILESTONES: [&str; 4] =
+    ["backup-taken", "backup-abandoned", "drill-passed", "writes-unrecorded"];
 
 static FORMAT: OnceLock<LogFormat> = OnceLock::new();
 

@@ -285,6 +285,26 @@ async fn a_running_backup_ends_after_sigterm() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_stop_warns_if_the_store_lacks_the_last_writes() {
+    let mut hosts = Hosts::new();
+    let mut etcd = hosts.start_all(1).await;
+    for (number, line) in
+        ["etcd protect main ETCD --no-drills", "backup record main ETCD"].iter().enumerate()
+    {
+        let store = format!("store-{number}");
+        let command = hosts.command(&format!("{line} --store {store}"));
+        let mut service = Protect::start(&mut hosts, command);
+        logs(&mut service, "recording main").await;
+        fs::rename(hosts.path(&store), hosts.path(&format!("{store}-away"))).unwrap();
+        fs::write(hosts.path(&store), "").unwrap();
+        put(&mut etcd, 0..3).await;
+        signal(&service.process, Signal::TERM);
+        service.process.0.wait().unwrap();
+        assert!(service.log().contains("later writes are not recorded"), "{}", service.log());
+    }
+}
+
 #[test]
 fn each_request_names_the_program() {
     let hosts = Hosts::new();

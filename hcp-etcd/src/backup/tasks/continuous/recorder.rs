@@ -6,13 +6,14 @@ mod upkeep;
 use std::convert::Infallible;
 use std::error::Error;
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
+use tracing::field::display;
 use tracing::warn;
 
 use super::end::{End, Gap};
@@ -251,6 +252,12 @@ impl Recorder {
             }
             Ok(())
         };
+        let stopped_at = OnceLock::new();
+        let noting_stop = async {
+            stop.cancelled().await;
+            stopped_at.get_or_init(|| self.etcd.now());
+            std::future::pending().await
+        };
         let watching_clock = async {
             loop {
                 self.now();
@@ -264,11 +271,33 @@ impl Recorder {
             }
             sleep(STOP_TIMEOUT).await;
         };
-        tokio::select! {
+        let ended = tokio::select! {
             biased;
+            () = noting_stop => Ok(()),
             () = watching_clock => Ok(()),
             ended = working => ended,
             () = giving_up => Ok(()),
+        };
+        if let Some(stopped_at) = stopped_at.get() {
+            self.warn_unless_recorded_until(*stopped_at);
+        }
+        ended
+    }
+
+    /// A stop is no error, so only the log can say that the store lacks the last writes.
+    fn warn_unless_recorded_until(&self, stopped_at: Timestamp) {
+        let proved = self.state.borrow().proved;
+        if proved >= Some(stopped_at) {
+            return;
+        }
+        let cause = "the store or etcd has not answered at the stop".to_owned();
+        if (self.log_filter)(&not_recorded(cause, None)) {
+            warn!(
+                name: "writes-unrecorded",
+                hosted_cluster = self.label,
+                recorded_until = proved.map(display),
+                "the recording has stopped, and later writes are not recorded"
+            );
         }
     }
 
