@@ -13,7 +13,6 @@ use jiff::{SignedDuration, Timestamp};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
-use tracing::field::display;
 use tracing::warn;
 
 use super::end::{End, Gap};
@@ -256,7 +255,7 @@ impl Recorder {
         let noting_stop = async {
             stop.cancelled().await;
             stopped_at.get_or_init(|| self.etcd.now());
-            std::future::pending().await
+            std::future::pending::<()>().await;
         };
         let watching_clock = async {
             loop {
@@ -284,7 +283,7 @@ impl Recorder {
         ended
     }
 
-    /// A stop is no error, so only the log can say that the store lacks the last writes.
+    /// `run` returns `Ok` after a stop, so this warning is the only report of unrecorded writes.
     fn warn_unless_recorded_until(&self, stopped_at: Timestamp) {
         let proved = self.state.borrow().proved;
         if proved >= Some(stopped_at) {
