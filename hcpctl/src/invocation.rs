@@ -128,7 +128,7 @@ impl Invocation {
             let passes = match argument.definition.get_help_heading() {
                 Some(STORE_HEADING) => !names_store,
                 Some(ETCD_HEADING) => is_any_etcd || uses_variables,
-                // For a dump and a whole backup, `--access` is no route to etcd.
+                // `dump` and a whole backup do not use `--access` to reach etcd.
                 _ => argument.id() == "access" && path != ["dump"] && !command.has_flag("--whole"),
             };
             if !passes || argument.flag().is_some_and(|flag| command.has_flag(&flag)) {

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 /// Each secret has this word.
 pub(super) const SECRET: &str = "Leak";
-/// Each planted sentence names this host, which is no secret.
+/// Each planted sentence names this host. The output may show the host.
 pub(super) const HOST: &str = "proxy.planted.example";
 
 const SAMPLES: [&str; 8] = [
