@@ -38,7 +38,14 @@ async fn a_healthy_probe_says_what_etcdctl_says() {
         assert_eq!(status.version, theirs["version"]);
         // This answer is newer, and the member may have written to disk in between.
         assert!(status.db_size <= theirs["dbSize"].as_u64().unwrap());
-        assert!(status.db_size_in_use <= theirs["dbSizeInUse"].as_u64().unwrap());
+        // The size in use can also shrink between two answers, so ask until both tools agree.
+        let agree = async || {
+            let observed = client.observe(Depth::Everyone).await;
+            let ours = observed.members[i].status.as_ref().unwrap().db_size_in_use;
+            let theirs = &etcdctl(&cluster, &[i], &["endpoint", "status"])[0]["Status"];
+            (ours == theirs["dbSizeInUse"]).then_some(())
+        };
+        eventually("the same size in use", Duration::from_secs(60), agree).await.unwrap();
         assert!(!status.is_learner && status.errors.is_empty());
         assert!(status.applied_floor <= status.applied_index);
         assert!(status.applied_index <= theirs["raftAppliedIndex"].as_u64().unwrap());
