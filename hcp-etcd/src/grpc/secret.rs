@@ -11,7 +11,7 @@ use hcp_core::Reloading;
 const FILE_LIMIT: usize = 4096;
 
 /// A password or another secret text. `Debug` does not show it.
-#[derive(Clone)]
+#[derive(Clone, PartialEq, Eq)]
 pub struct Secret(Content);
 
 #[derive(Clone)]
@@ -73,13 +73,13 @@ fn only_line(bytes: &[u8]) -> Result<&str, &'static str> {
     }
 }
 
-impl PartialEq for Secret {
+impl PartialEq for Content {
     fn eq(&self, other: &Self) -> bool {
-        self.0.text == other.0.text
+        self.text == other.text
     }
 }
 
-impl Eq for Secret {}
+impl Eq for Content {}
 
 impl fmt::Debug for Secret {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
