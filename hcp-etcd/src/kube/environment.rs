@@ -83,10 +83,15 @@ impl Environment {
         environment
     }
 
-    /// Replaces variables, as Kubernetes does with `$(NAME)` and `$$`, and a shell with `${NAME}`.
+    /// Replaces variables, as Kubernetes does with `$(NAME)` and `$$`.
     pub(super) fn expand(&self, text: &str) -> String {
         let parts: Vec<_> = text.split("$$").map(|part| self.replace(part, "$(", ')')).collect();
-        self.replace(&parts.join("$"), "${", '}')
+        parts.join("$")
+    }
+
+    /// Does the same as [`expand`](Self::expand), and then replaces `${NAME}`, as a shell does.
+    pub(super) fn expand_script(&self, script: &str) -> String {
+        self.replace(&self.expand(script), "${", '}')
     }
 
     fn replace(&self, text: &str, open: &str, close: char) -> String {
@@ -193,8 +198,9 @@ env:
             ("$(SECRET)", UNKNOWN),
             ("$(LABEL) $(NOTE) $(INDEX) ${HOSTNAME}", "label note 2 kv-2"),
         ] {
-            assert_eq!(environment.expand(text), expected);
+            assert_eq!(environment.expand_script(text), expected);
         }
+        assert_eq!(environment.expand("$(LABEL) ${HOSTNAME}"), "label ${HOSTNAME}");
         assert_eq!(environment.unread, [map("gone"), Source::Secret("forbidden".to_owned())]);
     }
 }

@@ -20,7 +20,12 @@ impl Settings {
         // A shell does not pass the arguments after its script to etcd.
         let script = line.clone().position(|word| SCRIPT_FLAGS.contains(&word.as_str()));
         let line = line.take(script.map_or(usize::MAX, |flag| flag + 2));
-        let line = line.map(|word| environment.expand(word)).collect::<Vec<_>>().join(" ");
+        let has_shell =
+            script.is_some() || line.clone().next().is_some_and(|it| it.ends_with("sh"));
+        let expand = |word: &String| {
+            if has_shell { environment.expand_script(word) } else { environment.expand(word) }
+        };
+        let line = line.map(expand).collect::<Vec<_>>().join(" ");
         // In a script, a line break ends a command, as a semicolon does.
         let line = line.replace("\\\n", " ").trim().replace('\n', " ; ").replace(['"', '\''], "");
         Self { words: line.split_whitespace().map(str::to_owned).collect(), environment }

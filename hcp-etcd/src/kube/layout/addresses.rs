@@ -17,7 +17,9 @@ impl Layout<'_> {
     pub(in crate::kube) fn topology(&self) -> Result<Topology, String> {
         let members = self.initial_cluster().filter(|list| !list.contains('$'));
         let members = members.ok_or("has no readable --initial-cluster")?;
-        let members = members.split(',').map(|entry| self.member(entry));
+        // etcd skips empty entries, such as the last one of a loop in Helm.
+        let entries = members.split(',').filter(|entry| !entry.is_empty());
+        let members = entries.map(|entry| self.member(entry));
         Topology::new(members.collect::<Result<Vec<_>, _>>()?)
             .map_err(|error| format!("has unusable members: {error}"))
     }

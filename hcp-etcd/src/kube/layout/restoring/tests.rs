@@ -20,6 +20,8 @@ fn a_set_that_starts_from_its_data_is_restored() {
         VCLUSTER,
         PLAIN,
         BITNAMI,
+        // A loop in Helm leaves a comma at the end of the members.
+        &VCLUSTER.replace("kv-2.peers.db:2380\n", "kv-2.peers.db:2380,\n"),
         &PLAIN.replace("/data/wal", "/data/member/wal/"),
         &PLAIN.replace("[etcd]", "[]").replace("localhost/", "mirror:5000/coreos/"),
         &BITNAMI.replace("chown", "mkdir -p /a && chmod 700 /a\\nchown"),
