@@ -137,10 +137,11 @@ impl SetRestore {
             spec["affinity"] = affinity(&layout, member, view.mounting_node(member));
         }
         // With the labels of the members, the pod would join their Service.
-        let metadata = json!({
+        let mut metadata = json!({
             "name": name_of(name), "labels": { HELPER: layout.set.name_any() },
             "annotations": { HELPER: purpose.token(&self.journal.run) },
         });
+        copy_opt_outs(&json!(layout.spec.template.metadata), &mut metadata);
         let variants = resources(etcd, purpose).into_iter().map(|resources| {
             for list in ["initContainers", "containers"] {
                 for container in spec[list].as_array_mut().into_iter().flatten() {
@@ -230,6 +231,19 @@ impl SetRestore {
     }
 }
 
+/// Copies the labels and annotations with which the template of the members refuses a sidecar. No
+/// Service selects pods by these alone.
+fn copy_opt_outs(template: &Value, helper: &mut Value) {
+    for part in ["labels", "annotations"] {
+        for (key, value) in template[part].as_object().into_iter().flatten() {
+            let is_off = ["false", "disabled"].contains(&value.as_str().unwrap_or_default());
+            if is_off && key.contains("inject") {
+                helper[part][key] = value.clone();
+            }
+        }
+    }
+}
+
 /// Returns a member's pod and container as admission has made them. OpenShift sets their user and labels.
 fn admitted<'a>(
     view: &'a SetView,
@@ -308,4 +322,19 @@ fn affinity(layout: &Layout<'_>, member: &MemberView, mounting_node: Option<&str
         "nodeAffinity": { REQUIRED: demands.affinity, "preferredDuringSchedulingIgnoredDuringExecution": preferred },
         "podAntiAffinity": { REQUIRED: apart },
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    #[test]
+    fn a_helper_gets_the_opt_out_of_the_template_but_not_its_other_labels() {
+        let labels = json!({ "app": "etcd", "sidecar.istio.io/inject": "false" });
+        let annotations = json!({ "linkerd.io/inject": "disabled", "vault/agent-inject": "true" });
+        let mut helper = json!({});
+        super::copy_opt_outs(&json!({ "labels": labels, "annotations": annotations }), &mut helper);
+        assert_eq!(helper["labels"], json!({ "sidecar.istio.io/inject": "false" }));
+        assert_eq!(helper["annotations"], json!({ "linkerd.io/inject": "disabled" }));
+    }
 }

@@ -3,7 +3,7 @@
 use k8s_openapi::api::core::v1::{ContainerStatus, Pod};
 use kube::ResourceExt as _;
 
-use super::{HELPER, HOLD, IMAGE, RECEIVE, TOOLS};
+use super::{HELPER, HOLD, IMAGE, RECEIVE, TOOLS, UNPACK};
 use crate::kube::restart::denial::one_line;
 use crate::kube::restore::view::{containers, node_of, problem_of};
 
@@ -27,7 +27,8 @@ impl Helper {
             return Self::Outdated;
         }
         let status = pod.status.clone().unwrap_or_default();
-        let open = || containers(pod).filter(|container| !has_passed(container));
+        // A webhook may have added containers, such as the proxy of a service mesh, that never end.
+        let open = || containers(pod).filter(|it| is_ours(&it.name) && !has_passed(it));
         let runs = |name| {
             open().any(|found| {
                 found.name == name
@@ -62,6 +63,12 @@ impl Helper {
     }
 }
 
+fn is_ours(container: &str) -> bool {
+    let index = container.strip_prefix(IMAGE);
+    [TOOLS, UNPACK, RECEIVE, HOLD].contains(&container)
+        || index.is_some_and(|index| index.parse::<usize>().is_ok())
+}
+
 /// The programs in an image of the template are unknown, so such a container only has to get its image.
 fn has_passed(container: &ContainerStatus) -> bool {
     let state = container.state.clone().unwrap_or_default();
@@ -75,4 +82,27 @@ fn has_passed(container: &ContainerStatus) -> bool {
             reason.as_deref(),
             Some("CreateContainerError" | "CreateContainerConfigError" | "RunContainerError")
         )
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn an_injected_sidecar_does_not_count() {
+        let state_with = |own| {
+            let statuses = json!([
+                { "name": TOOLS, "state": own },
+                { "name": "istio-proxy", "state": { "running": {} } },
+            ]);
+            let status = json!({ "phase": "Running", "containerStatuses": statuses });
+            let pod = json!({ "metadata": { "annotations": { HELPER: "a" } }, "status": status });
+            Helper::of(&serde_json::from_value(pod).unwrap(), "a")
+        };
+        assert_eq!(state_with(json!({ "terminated": { "exitCode": 0 } })), Helper::Ready);
+        let failed = state_with(json!({ "terminated": { "exitCode": 1, "reason": "Error" } }));
+        assert!(matches!(failed, Helper::Failed(_)), "{failed:?}");
+    }
 }
