@@ -5,6 +5,7 @@
 //! | task | use |
 //! | --- | --- |
 //! | find the members, and diagnose them | [`Client::discover`], [`Client::diagnose`] |
+//! | replace the member on this host | [`recovery::HostReplacement`] |
 //! | repair a cluster once | [`recovery::Executor`], with your [`recovery::MemberControl`] |
 //! | watch or repair it for as long as your program runs | [`Monitor`] |
 //! | reach the etcd of a hosted cluster | [`kube::HostedEtcd`] |
@@ -78,6 +79,7 @@
     allow(rustdoc::broken_intra_doc_links, reason = "the tasks link to optional items")
 )]
 
+mod address;
 #[cfg(feature = "backup")]
 pub mod backup;
 mod clock;

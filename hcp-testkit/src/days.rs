@@ -16,6 +16,7 @@ mod dice;
 mod disasters;
 mod events;
 mod holdings;
+mod hosts;
 mod judge;
 mod ledger;
 mod play;
@@ -28,12 +29,13 @@ mod user;
 mod world;
 
 pub use answer::Answer;
-pub use events::{Day, Event, Settings, Step};
+pub use events::{Day, Event, FIRST_HOST_SEED, Settings, Step};
 #[cfg(feature = "s3")]
 pub use real::RealWorld;
 pub use report::{Fault, FaultKind, Report};
 pub use runner::{in_parallel, shrink};
 pub use world::{
-    BIRTH_KEY, Change, Choice, Command, Contents, Data, DiskAction, Host, Inventory, Key,
-    LEASED_KEYS, Mode, Pause, Readiness, Restore, StoredBackup, StoredSegment, World, WorldResult,
+    BIRTH_KEY, Change, Choice, Command, Contents, CopyAction, Data, DiskAction, Host, Inventory,
+    Key, Kill, LEASED_KEYS, Mode, Pause, Readiness, Replace, Restore, SPARE_HOST, StoredBackup,
+    StoredSegment, World, WorldResult,
 };

@@ -7,6 +7,7 @@ pub(super) mod chain;
 pub(super) mod changes;
 pub(super) mod clock_watch;
 pub(super) mod codec;
+pub(super) mod copies;
 pub(super) mod distrust;
 pub(super) mod error;
 pub(super) mod findings;

@@ -6,6 +6,7 @@
 //! | --- | --- |
 //! | Does this database continue that state: yes, no, or unknown? | `survey` |
 //! | On which branch is a new backup, and a stored backup? | `placement`, `links` |
+//! | Is this backup of the original, or of a copy that runs beside it? | `copies` |
 //! | What do `latest` and `last-good` mean? | `head` |
 //! | Has this member or import newer data? | `survivor` |
 //! | Are the data back that only a monitor has missed? | `comeback` |
@@ -14,6 +15,7 @@
 pub(super) mod census;
 #[cfg(feature = "metrics")]
 pub(super) mod comeback;
+mod copies;
 pub(super) mod coverage;
 mod deletions;
 mod expiry;
@@ -21,6 +23,7 @@ pub(super) mod head;
 mod keyspace;
 mod links;
 pub(super) mod overview;
+pub(super) mod past;
 pub(super) mod placement;
 pub(super) mod retention;
 pub(super) mod survey;

@@ -86,15 +86,15 @@ pub use formats::imported::{Archive, ImportOptions, ImportProblem, Imported, Imp
 #[cfg(feature = "age")]
 pub use formats::keys::{Identities, Recipients};
 pub use formats::listing::{Flaw, Flawed, Listing};
-pub use formats::loss::Loss;
+pub use formats::loss::{EarlierDeletion, Loss};
 pub use formats::manifest::Backup;
 pub use formats::moment::{Folded, Moment, Recorded, SegmentCheck, Span, UnprovedSeam, Unusable};
 pub use formats::refusal::{RestoreRefusal, Survivor};
-pub use formats::run::FoldRecipe;
+pub use formats::run::{DataPlace, FoldRecipe};
 #[cfg(feature = "signatures")]
 pub use formats::signing_keys::{SigningKey, TrustedKeys};
 pub use formats::summary::BackupSummary;
-pub use formats::warning::DataWarning;
+pub use formats::warning::{DataWarning, Divergence};
 pub use history::overview::Branches;
 pub use history::retention::Retention;
 #[cfg(feature = "azure")]
@@ -104,6 +104,7 @@ pub use store::drill::Drill;
 #[cfg(feature = "gcs")]
 pub use store::gcs::GcsConfig;
 pub use store::scratch::Scratch;
+pub use store::verification::Verification;
 pub use store::{BackupStore, Chosen, DataChoice, LocalFold};
 pub use tasks::continuous::{Recorder, Recording};
 pub use tasks::drills::{DrillState, Drills};

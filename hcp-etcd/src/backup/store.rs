@@ -38,6 +38,7 @@ mod target;
 mod tests;
 mod tidy;
 mod upload;
+pub(super) mod verification;
 
 use std::fmt;
 use std::path::{Path as FilePath, PathBuf};

@@ -96,6 +96,18 @@ impl Client {
         }
     }
 
+    /// Finds the members again, also without a quorum. A client with a declared topology stays as it is.
+    pub(crate) async fn discovered_again(&self) -> Self {
+        let Some(known) = &self.inner.origin else { return self.clone() };
+        let serving = current_list(&self.inner).await.map(|list| list.url);
+        match Box::pin(self.search(known, serving)).await {
+            Some(Discovered { topology, links, origin }) if origin.cluster == known.cluster => {
+                Self::of_links(topology, links, self.inner.options.clone(), Some(origin))
+            }
+            _ => self.clone(),
+        }
+    }
+
     /// An endpoint may lead to a stranger by now, so a member that serves is also asked alone.
     async fn search(&self, known: &Origin, serving: Option<EtcdUrl>) -> Option<Discovered> {
         let mut options = self.inner.options.clone();

@@ -6,6 +6,7 @@ pub(crate) mod auth;
 mod change;
 mod classify;
 mod connect;
+mod declare;
 mod discovery;
 mod discovery_error;
 #[cfg(feature = "backup")]

@@ -36,6 +36,10 @@ pub struct ProcessObservation {
     /// member is silent only for us, it is then left alone.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub ready: bool,
+    /// `true` if a person has asked to replace this stopped member. The member then gets no restart and no waiting time,
+    /// and its data may be unreadable. The member is still not replaced if its data hold more than the cluster.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_given_up: bool,
 }
 
 /// The state of a member's process.
@@ -131,6 +135,7 @@ impl ProcessObservation {
             data_id: data_id.into(),
             joins_by_itself: false,
             ready: false,
+            is_given_up: false,
         }
     }
 

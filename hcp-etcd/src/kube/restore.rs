@@ -54,7 +54,7 @@ use crate::backup::{
 use crate::clock::{Clock as _, SystemClock};
 use crate::diagnosis::Diagnosis;
 use crate::recovery::RecoveryError;
-use crate::snapshot::raised_revision;
+use crate::snapshot::restore::is_revision_of_copy;
 use crate::topology::MemberName;
 
 /// The plan for a `StatefulSet` like those of Kamaji and vcluster. `Display` shows it.
@@ -248,14 +248,18 @@ impl SetRestore {
             review.check_imports().await?;
             check_members(&mut review, etcd, store, request, &answers).await?;
         }
+        let highest = review.highest_revision().max(latest);
         let mut findings = review.findings;
-        findings.warnings.extend(other_cluster(&source.snapshot, etcd.topology()));
+        if !request.is_copy {
+            findings.warnings.extend(other_cluster(&source.snapshot, etcd.topology()));
+        }
 
         let journal = resumed.unwrap_or_else(|| {
             let members =
                 etcd.topology().members().iter().map(|it| (it.name.clone(), it.peer_url.clone()));
             let run = Run::new(request, &source, members.collect(), SystemClock.now());
-            Journal::new(raised_revision(latest, run.began), run, stored.as_ref())
+            let run = run.exceeding(highest);
+            Journal::new(run.first_revision(latest, request.is_copy), run, stored.as_ref())
         });
         let (etcd, helper_image) = (etcd.clone(), helper_image.to_owned());
         let mut plan = Self {
@@ -372,7 +376,8 @@ impl From<RestoreRefusal> for SetRestoreError {
 impl fmt::Display for SetRestore {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let verb = if self.is_resumed { "Resume the restore of" } else { "Restore" };
-        writeln!(f, "{verb} the StatefulSet {}.", self.etcd.topology().name())?;
+        let kind = if is_revision_of_copy(self.journal.revision) { ", as a copy" } else { "" };
+        writeln!(f, "{verb} the StatefulSet {}{kind}.", self.etcd.topology().name())?;
         writeln!(f, "data: {}", self.source.backup)?;
         self.risks.iter().try_for_each(|risk| writeln!(f, "warning: {risk}"))?;
         if self.journal.phase == RestorePhase::Start {

@@ -20,7 +20,8 @@ use super::proof::{Contained, Replaceable};
 
 /// The supervisor of the members: the program that starts their processes, and owns their volumes.
 ///
-/// Implement the first three methods for your own supervisor. If it can read the database of a stopped member, add
+/// For the member on this host, use `HostMember`. Otherwise, implement the first three methods for your own supervisor.
+/// If it can read the database of a stopped member, add
 /// [`compare`](Self::compare) and [`ProcessObservation::revision`]. Then no member is started or replaced that has more
 /// data than the cluster. Without them, a person must decide about a member that stopped before the executor first saw
 /// it.
@@ -94,6 +95,13 @@ pub trait MemberControl: Send + Sync {
         proof: &Replaceable,
         cluster: &[(MemberName, String)],
     ) -> impl Future<Output = Result<(), ControlError>> + Send;
+
+    /// Returns `false` for a member that another supervisor runs, for example on another host. Such a
+    /// member is never inspected, restarted or replaced. The default is `true` for all members.
+    fn supervises(&self, member: &MemberName) -> bool {
+        let _ = member;
+        true
+    }
 
     /// Fails if [`start_fresh`](Self::start_fresh) could not bring the member back, for example for lack
     /// of a volume. This is called before the member is removed. The default finds no obstacle.

@@ -9,6 +9,8 @@ mod difference;
 #[cfg(feature = "grpc")]
 mod executor;
 #[cfg(feature = "grpc")]
+mod host;
+#[cfg(feature = "grpc")]
 mod logbook;
 mod maintenance;
 mod maintenance_call;
@@ -31,6 +33,8 @@ pub use control::{
 };
 #[cfg(feature = "grpc")]
 pub use executor::{Executor, Turn};
+#[cfg(feature = "grpc")]
+pub use host::{HostMember, HostReplacement, JoinSettings, ReplacementError};
 #[cfg(feature = "grpc")]
 pub use logbook::{Holder, Logbook, LogbookError, LogbookFile, LogbookStore, hands_off};
 pub use maintenance::MaintenancePolicy;

@@ -280,7 +280,7 @@ impl<'a> Planner<'a> {
         };
         let process = member.process.as_ref()?;
         let is_replaced = self.diagnosis.is_quorum_proved() && member.is_condemned(process);
-        if is_replaced || self.holds_more(member).is_some() {
+        if is_replaced || member.is_given_up() || self.holds_more(member).is_some() {
             return None;
         }
         let due = match process.state {
@@ -395,6 +395,9 @@ impl<'a> Planner<'a> {
 
     /// Returns the time at which a failing member is replaced, or a person is called.
     fn patience_ends(&self, member: &MemberDiagnosis) -> Timestamp {
+        if member.is_given_up() {
+            return self.failing_since(member);
+        }
         let has_begun = member.process.as_ref().is_some_and(|p| member.is_condemned(p));
         let replaced = member.history.replaced.last().copied().filter(|_| !has_begun);
         let since = Some(self.failing_since(member)).max(replaced).unwrap_or(self.diagnosis.at);

@@ -125,6 +125,22 @@ impl Diagnosis {
         Err(Refusal { reasons })
     }
 
+    /// Returns the members that are down or have bad data, and without which the cluster keeps its
+    /// quorum. Suggest a replacement for these members, and a restore only if there is no quorum.
+    pub fn replaceable_members(&self) -> impl Iterator<Item = &MemberDiagnosis> {
+        self.members.iter().filter(|member| {
+            let is_down = matches!(
+                member.state,
+                MemberState::Unreachable { .. }
+                    | MemberState::CrashLooping { .. }
+                    | MemberState::Unstarted
+                    | MemberState::Removed
+            );
+            let has_failed = is_down && member.is_checked() || member.state.is_data_bad();
+            has_failed && objections(self, member).is_empty()
+        })
+    }
+
     fn staleness(&self, now: Timestamp) -> Vec<Reason> {
         let too_old = now >= after(self.made_at, DIAGNOSIS_MAX_AGE) || now < self.made_at;
         if too_old { vec![Reason::ObservationTooOld { at: self.at }] } else { Vec::new() }
@@ -168,6 +184,7 @@ pub(super) fn contains(
             Ok(true)
         }
         _ if holds_more && !is_outvoted => Err(Reason::HoldsMore { member: name() }),
+        Some(Comparison::Unreadable) if member.is_given_up() => Ok(false),
         Some(Comparison::Unreadable | Comparison::NotCompared) | None
             // The member has neither served in this cluster, nor copied its data from there, nor are its data known to
             // be bad.

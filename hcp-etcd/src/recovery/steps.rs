@@ -44,6 +44,9 @@ impl Stage {
         if !seat.started && process.is_some_and(|process| member.is_condemned(process)) {
             return Self::Added;
         }
+        if member.is_given_up() {
+            return if seat.started { Self::Listed } else { Self::Added };
+        }
         let exit = process.and_then(|p| p.last_exit.as_ref()).filter(|_| member.history.exits > 0);
         let exit = exit.filter(|_| member.answers_as.is_none()).map(|exit| exit.cause);
         let empty = process.is_some_and(|process| process.data == DataState::Absent);
@@ -73,6 +76,11 @@ impl Stage {
 }
 
 impl MemberDiagnosis {
+    /// Returns `true` if the member is stopped, and a person has asked to replace it.
+    pub(super) fn is_given_up(&self) -> bool {
+        self.is_stopped() && self.process.as_ref().is_some_and(|process| process.is_given_up)
+    }
+
     /// Returns `true` if a replacement has begun that will set these data aside.
     pub(super) fn is_condemned(&self, process: &ProcessObservation) -> bool {
         self.history.condemned.as_ref() == Some(&process.data_id)

@@ -22,6 +22,7 @@ mod bucket;
 mod builder;
 mod compare;
 mod contents;
+pub(crate) mod data_dir;
 mod digest;
 mod error;
 pub(crate) mod etcdutl;
@@ -46,7 +47,7 @@ pub(crate) mod rows;
 mod source;
 mod tree;
 mod usage;
-mod wal;
+pub(crate) mod wal;
 mod writer;
 
 use std::fs::{self, File};

@@ -13,8 +13,9 @@ use std::path::{Path, PathBuf};
 use jiff::Timestamp;
 
 #[cfg(feature = "backup")]
-pub(crate) use self::checks::{answers, check};
+pub(crate) use self::checks::check;
 use self::goal::Goal;
+use super::data_dir::{MEMBER, OLD, PREPARED, free_old_name};
 use super::restore_error::{RestoreError, failed};
 use super::restore_member::RestoreMember;
 use crate::clock::{Clock, SystemClock};
@@ -30,15 +31,16 @@ use super::{VerifiedSnapshot, verify};
 pub(crate) const BUMP: u64 = 1_000_000_000;
 /// More writes in a millisecond than any etcd has on average.
 const WRITES: u64 = 2;
-/// The directory in a data directory in which etcd keeps its files.
-const MEMBER: &str = "member";
-/// The beginning of the name of a directory that will become `member`. The next restore removes those that a killed
-/// process has left.
-pub(crate) const PREPARED: &str = "restoring-";
-/// The beginning of the name of a directory that was `member` before.
-const OLD: &str = "member.old-";
+/// The last three digits of the revision at which a copy starts. Every writer of a data directory can
+/// set a revision, and each snapshot of the copy has it. Any other restore starts at an even revision.
+const COPY_ENDING: u64 = 999;
+/// A revision that each of our restores exceeds, and no etcd reaches by writes.
+#[cfg(feature = "backup")]
+pub(crate) const FIRST_REVISION_BY_TIME: u64 = 1000 * BUMP;
 /// The file in `member` that names the restore which has made it. etcd ignores the file.
 pub(crate) const MARK: &str = "hcp-restore-1";
+/// The empty file beside [`MARK`] in the data of a copy.
+pub(crate) const COPY_MARK: &str = "hcp-copy-1";
 
 /// The options of a restore.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -59,6 +61,10 @@ pub struct RestoreOptions {
     pub(crate) wal_dir: Option<PathBuf>,
     /// Allows a minority of the old members.
     pub(crate) others_are_gone: bool,
+    /// Marks the new cluster as a copy.
+    pub(crate) is_copy: bool,
+    /// A revision that the new cluster must exceed, although the revision for the time does not.
+    pub(crate) above: Option<u64>,
     /// The process group for `etcdutl`, if it is not our own.
     pub(crate) process_group: Option<i32>,
 }
@@ -129,8 +135,21 @@ pub fn raised_revision(latest: u64, now: Timestamp) -> u64 {
     if by_time > latest { by_time } else { latest.saturating_add(BUMP) }
 }
 
-/// Returns `true` if a deliberate restore lies between two states, each with its cluster id and revision. Only a
-/// restore raises the revision by so much.
+/// Does the same as [`raised_revision`], and gives a copy its mark.
+pub(crate) fn first_revision(latest: u64, began: Timestamp, is_copy: bool) -> u64 {
+    let raised = raised_revision(latest, began);
+    // The revision of a copy is rounded down, so that any later restore has a higher revision.
+    if is_copy { raised - raised % 1000 - (1000 - COPY_ENDING) } else { raised }
+}
+
+/// Returns `true` if [`first_revision`] has chosen this revision for a copy.
+#[cfg(feature = "backup")]
+pub(crate) const fn is_revision_of_copy(revision: u64) -> bool {
+    revision % 1000 == COPY_ENDING && revision > FIRST_REVISION_BY_TIME
+}
+
+/// Returns `true` if the numbers of two states suggest a restore between them. Each state has its
+/// cluster id and revision. Where the database can be read, its own evidence decides.
 #[cfg(feature = "backup")]
 pub(crate) fn is_restored(
     (old_id, old): (crate::ClusterId, u64),
@@ -140,9 +159,24 @@ pub(crate) fn is_restored(
 }
 
 /// Returns the text in the [`MARK`] of a restore. It is also the token of the new cluster.
-pub(crate) fn token_of(run: &dyn fmt::Display, snapshot: &super::Sha256Digest) -> String {
-    // Members that were restored from different files must not form a cluster.
-    format!("{run}-{snapshot}")
+pub(crate) fn token_of(
+    run: &dyn fmt::Display,
+    snapshot: &super::Sha256Digest,
+    above: Option<u64>,
+) -> String {
+    // Members that were restored from different files, or to different revisions, must not form a cluster.
+    format!("{run}-{snapshot}{}", suffix_for(above))
+}
+
+/// Returns the end of a token or of a run's id that has [`RestoreOptions::above`].
+pub(crate) fn suffix_for(above: Option<u64>) -> String {
+    above.map(|revision| format!("r{revision}")).unwrap_or_default()
+}
+
+/// Returns the revision that [`suffix_for`] has put into a token or an id.
+#[cfg(feature = "backup")]
+pub(crate) fn above_in(text: &str) -> Option<u64> {
+    text.split_once('r')?.1.split('-').next()?.parse().ok()
 }
 
 /// Returns the token of the restore that has made the present data of a member.
@@ -174,19 +208,20 @@ pub(crate) fn restore_verified(
     let etcdutl = checks::check_cluster(&snapshot, members, &here, options)?;
     let random = random_name()?;
     let run = options.began.map_or_else(|| random.clone(), |began| began.to_string());
-    let token = token_of(&run, &snapshot.sha256);
+    let token = token_of(&run, &snapshot.sha256, options.above);
 
     let places = here.iter().map(|member| Place::open(member, &random, members, options));
     let places = places.collect::<Result<Vec<_>, _>>()?;
 
-    let mut latest = snapshot.revision;
+    let mut latest = snapshot.revision.max(options.above.unwrap_or(0));
     // A process for one member cannot see the data of the others, but must choose the same revision as their processes.
     if options.only.is_none() {
         for place in &places {
             latest = latest.max(place.latest_revision()?);
         }
     }
-    let revision = raised_revision(latest, options.began.unwrap_or_else(|| SystemClock.now()));
+    let began = options.began.unwrap_or_else(|| SystemClock.now());
+    let revision = first_revision(latest, began, options.is_copy);
     let mut goal = Goal { snapshot, members, token: &token, revision, etcdutl, database: None };
     for place in &places {
         if restored_by(&place.member.data_dir).as_ref() == Some(&token)
@@ -199,6 +234,10 @@ pub(crate) fn restore_verified(
         crash_point();
         let mark = place.prepared.join(MEMBER).join(MARK);
         fs::write(&mark, &token).map_err(failed("write", &mark))?;
+        if options.is_copy {
+            let mark = mark.with_file_name(COPY_MARK);
+            fs::write(&mark, "").map_err(failed("write", &mark))?;
+        }
         place.secure(options.owner)?;
         crash_point();
     }
@@ -311,8 +350,7 @@ impl<'a> Place<'a> {
     /// Renames the old data, and puts the new data in their place.
     fn replace(&self) -> Result<(), RestoreError> {
         let path = |name: &str| self.member.data_dir.join(name);
-        let mut names = (1_u32..).map(|n| format!("{OLD}{n}"));
-        let free = names.find(|name| fs::symlink_metadata(path(name)).is_err()).unwrap_or_default();
+        let free = free_old_name(&self.member.data_dir);
         match fs::rename(path(MEMBER), path(&free)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
             renamed => {
@@ -407,6 +445,8 @@ impl Default for RestoreOptions {
             owner: None,
             wal_dir: None,
             others_are_gone: false,
+            is_copy: false,
+            above: None,
             process_group: None,
         }
     }

@@ -13,12 +13,22 @@ use super::member::SnapshotMember;
 const HEAD: usize = 128;
 
 /// Returns the name of the member that wrote the data in this directory `member`, or `None` if they do not contain it.
-pub(super) fn writer_of(data: &Path) -> Option<String> {
-    let mut files = fs::read_dir(data.join("wal")).ok()?.flatten().map(|entry| entry.path());
+pub(crate) fn writer_of(data: &Path) -> Option<String> {
+    name_in(data, writer_id(&data.join("wal"))?)
+}
+
+/// Returns the id of the member that has written the log in this directory.
+pub(crate) fn writer_id(wal_dir: &Path) -> Option<u64> {
+    let mut files = fs::read_dir(wal_dir).ok()?.flatten().map(|entry| entry.path());
     let log = files.find(|path| path.extension().is_some_and(|ending| ending == "wal"))?;
     let mut head = [0; HEAD];
     File::open(log).ok()?.read_exact(&mut head).ok()?;
-    let id = format!("{:x}", member_id(&head)?);
+    member_id(&head)
+}
+
+/// Returns the name that the database in this directory `member` has for an id.
+pub(crate) fn name_in(data: &Path, id: u64) -> Option<String> {
+    let id = format!("{id:x}");
     let database = File::open(data.join("snap/db")).ok()?;
     let length = database.metadata().ok()?.len();
     let (_, member) = value(&database, length, b"members", id.as_bytes()).ok()??;

@@ -60,10 +60,23 @@ impl Answer {
         self.text.contains("not proved")
     }
 
-    /// Returns the actions of each hint.
-    pub(super) fn hints(&self) -> Vec<Vec<Advice>> {
+    /// Returns the backup in the hint that declares the original to be the production.
+    pub(super) fn backup_of_original(&self) -> Option<String> {
+        self.value_in_line("hint: if the original is the production", "--backup")
+    }
+
+    /// Returns the value of a flag in the first line that has these words.
+    pub(super) fn value_in_line(&self, words: &str, flag: &str) -> Option<String> {
+        let line = self.text.lines().find(|line| line.contains(words))?;
+        let mut rest = line.split([' ', '`']).skip_while(|word| *word != flag);
+        rest.nth(1).map(str::to_owned)
+    }
+
+    /// Returns the actions of each hint that the user wants to follow.
+    pub(super) fn hints(&self, is_wanted: impl Fn(&str) -> bool) -> Vec<Vec<Advice>> {
         let lines = self.text.lines().map(str::trim_start);
         let hints = lines.filter(|line| line.starts_with("hint:") || line.starts_with("next:"));
+        let hints = hints.filter(|hint| is_wanted(hint));
         hints.map(|hint| self.advice(hint)).filter(|advice| !advice.is_empty()).collect()
     }
 
@@ -74,6 +87,9 @@ impl Answer {
             Some(match (pair[0], pair[1]) {
                 ("--at", "last-good") => Advice::Choose(Choice::LastGood),
                 ("--at", "latest") => Advice::Choose(Choice::Latest),
+                ("--at", time) if time.contains('T') => {
+                    Advice::Choose(Choice::Time(time.parse().ok()?))
+                }
                 ("--at", number) => Advice::Choose(Choice::Revision(number.parse().ok()?)),
                 ("--backup", "ID") => {
                     let id = words(&self.text).find(|word| word.contains("Z-"))?;
@@ -125,6 +141,9 @@ mod tests {
     fn a_replaced_flag_is_no_advice() {
         let saved =
             answer("next: replace --save-survivor and any --at by --backup b --anew; do so");
-        assert_eq!(saved.hints(), [[Advice::Choose(Choice::Backup("b".to_owned())), Advice::Anew]]);
+        assert_eq!(
+            saved.hints(|_| true),
+            [[Advice::Choose(Choice::Backup("b".to_owned())), Advice::Anew]]
+        );
     }
 }

@@ -113,7 +113,8 @@ impl<W: World> Play<'_, W> {
             self.next_host += 1;
             self.on_disks(&self.hosts.clone(), DiskAction::Wipe)?;
         }
-        let knows_of_loss = self.judge.loss.is_some() && self.dice.percent(60);
+        let knows_of_loss =
+            self.judge.loss.is_some() && !self.judge.has_cleaned_up && self.dice.percent(60);
         let choice = if knows_of_loss { Choice::LastGood } else { Choice::Latest };
         self.recover(Restore { choice, ..Restore::default() })
     }
@@ -161,7 +162,10 @@ impl<W: World> Play<'_, W> {
         if keeps_deletion { self.back_up() } else { Ok(()) }
     }
 
-    fn restore(&mut self, flags: Restore) -> Played {
+    fn restore(&mut self, mut flags: Restore) -> Played {
+        if self.has_moved_member {
+            flags.members.clone_from(&self.hosts);
+        }
         self.copied = None;
         self.look()?;
         let attempt = self.follow_hints(flags)?;
@@ -177,7 +181,8 @@ impl<W: World> Play<'_, W> {
     pub(super) fn rehearse(&mut self) -> Played {
         self.stop()?;
         let flags = Restore { members: self.hosts.clone(), ..Restore::default() };
-        let plan = self.run(&Command::Restore(self.hosts[0], Mode::Plan, flags))?;
+        let command = Command::Restore(self.hosts[0], Mode::Plan, flags);
+        let plan = self.run_for_original(&command)?;
         self.judge.check_rehearsal(&plan);
         Ok(())
     }

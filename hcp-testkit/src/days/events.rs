@@ -105,9 +105,33 @@ pub enum Event {
     Corrupted,
     /// Some or all hosts are gone for good. The user restores.
     HostsGone,
+    /// One of three members loses its disk, its database or its host. The user replaces the member.
+    MemberLost,
+    /// The user restores onto the spare host while etcd serves. The copy keeps running.
+    Rehearse,
+    /// The copy gets a write, and is backed up under the name of the original.
+    BackUpCopy,
+    /// The user stops etcd, and restores a backup with `etcdutl`.
+    RestoreByHand,
+    /// The user deletes most keys on purpose, and writes others. Then etcd starts empty, and the user restores.
+    CleanUpAndLoss,
 }
 
 use Event as E;
+
+/// From this seed on, days also have lost members, copies, and restores by hand. Lower seeds keep the days that have found a fault.
+pub const FIRST_HOST_SEED: u64 = 1_000_000;
+
+const ON_HOSTS: &[&[Event]] = &[
+    &[E::MemberLost],
+    &[E::MemberLost, E::Write, E::Settle],
+    &[E::Write, E::Backup, E::Rehearse],
+    &[E::Rehearse, E::Write, E::BackUpCopy],
+    &[E::Rehearse, E::BackUpCopy, E::Write, E::Backup],
+    &[E::BackUpCopy, E::Write, E::Backup, E::Prune, E::BackUpCopy],
+    &[E::Write, E::Backup, E::RestoreByHand, E::Settle],
+    &[E::CleanUpAndLoss],
+];
 
 const ORDINARY: &[&[Event]] = &[
     &[E::Write],
@@ -147,7 +171,7 @@ impl Day {
     pub fn of(seed: u64) -> Self {
         let mut dice = Dice(seed);
         let settings = Settings {
-            members: dice.pick(&[1, 1, 3]),
+            members: dice.pick(if seed < FIRST_HOST_SEED { &[1, 1, 3] } else { &[1, 3, 3] }),
             has_protector: dice.percent(55),
             is_encrypted: dice.percent(35),
             is_s3: dice.percent(15),
@@ -157,7 +181,11 @@ impl Day {
         };
         let disasters = dice.pick(&[0, 2, 2, 2, 2, 3]);
         let mut events = ordinary(if disasters == 0 { 7 } else { 3 }, &mut dice);
-        for _ in 0..disasters {
+        events.extend(on_hosts(seed, &mut dice));
+        for number in 0..disasters {
+            if number > 0 {
+                events.extend(on_hosts(seed, &mut dice));
+            }
             events.extend(disaster(&mut dice));
             // Otherwise, the next disaster comes before the next backup.
             if dice.percent(60) {
@@ -172,6 +200,11 @@ impl Day {
 
 fn ordinary(count: usize, dice: &mut Dice) -> Vec<Event> {
     (0..count).flat_map(|_| dice.pick(ORDINARY)).copied().collect()
+}
+
+fn on_hosts(seed: u64, dice: &mut Dice) -> Vec<Event> {
+    let count = if seed < FIRST_HOST_SEED { 0 } else { 1 + dice.below(2) };
+    (0..count).flat_map(|_| dice.pick(ON_HOSTS)).copied().collect()
 }
 
 fn disaster(dice: &mut Dice) -> Vec<Event> {

@@ -20,7 +20,7 @@ impl Holdings {
         survivors: &BTreeMap<String, StateId>,
     ) -> Result<Self, String> {
         let mut holdings = Self::default();
-        for backup in &inventory.backups {
+        for backup in inventory.backups.iter().filter(|backup| !backup.is_of_spare_host) {
             let state = survivors.get(&backup.id).copied();
             let state = state.or_else(|| ledger.locate(backup.time?, backup.revision));
             let state = state.ok_or_else(|| format!("{backup:?}"))?;
@@ -98,6 +98,7 @@ mod tests {
                 revision: 1,
                 users: Some(users),
                 has_present_voters: true,
+                is_of_spare_host: false,
             };
             let inventory = Inventory { backups: vec![backup], ..Inventory::default() };
             let holdings = Holdings::of(&inventory, &ledger, &BTreeMap::new()).unwrap();

@@ -16,6 +16,7 @@ use super::ledger::{Ledger, StateId};
 use super::{Event, Fault, FaultKind, Host};
 
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(super) struct Judge {
     pub(super) ledger: Ledger,
     /// The store at the last look.
@@ -34,6 +35,12 @@ pub(super) struct Judge {
     pub(super) disasters: usize,
     pub(super) has_compacted: bool,
     pub(super) has_replaced_keys: bool,
+    /// `true` while the store has a mass deletion that the user has intended.
+    pub(super) has_cleaned_up: bool,
+    /// `true` if a copy was backed up under the name of the original.
+    pub(super) has_backup_of_copy: bool,
+    /// `true` if that has happened to a copy which `etcdutl` has restored.
+    pub(super) has_backup_of_unmarked_copy: bool,
     /// The name of the present event.
     pub(super) step: String,
     pub(super) restores: usize,

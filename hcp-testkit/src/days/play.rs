@@ -1,16 +1,18 @@
 //! [`Play`]: a day in progress. Each action goes to the world and to the judge.
 
 use super::dice::Dice;
+use super::hosts::SpareHost;
 use super::judge::Judge;
 use super::ledger::StateId;
 use super::{
-    Answer, Change, Command, Day, DiskAction, Event, Fault, FaultKind, Host, Readiness, Report,
-    Settings, World,
+    Answer, Change, Command, Day, DiskAction, Event, FIRST_HOST_SEED, Fault, FaultKind, Host,
+    Readiness, Report, Settings, World,
 };
 
 /// An error is a fault after which the day cannot go on.
 pub(super) type Played<T = ()> = Result<T, Fault>;
 
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(super) struct Play<'a, W> {
     pub(super) world: &'a mut W,
     pub(super) settings: Settings,
@@ -24,6 +26,11 @@ pub(super) struct Play<'a, W> {
     pub(super) is_protected: bool,
     /// `true` if late volumes have come, which may have no backup yet.
     pub(super) has_late_volumes: bool,
+    /// `true` if the user sometimes types a line on the wrong host.
+    pub(super) mixes_up_hosts: bool,
+    /// `true` if a member has other addresses than in some backups.
+    pub(super) has_moved_member: bool,
+    pub(super) spare: SpareHost,
 }
 
 impl Day {
@@ -39,6 +46,9 @@ impl Day {
             copied: None,
             is_protected: false,
             has_late_volumes: false,
+            mixes_up_hosts: self.seed >= FIRST_HOST_SEED,
+            has_moved_member: false,
+            spare: SpareHost::Idle,
         };
         if let Err(fault) = play.all(self) {
             play.judge.report(fault.kind, fault.text);
@@ -98,6 +108,11 @@ impl<W: World> Play<'_, W> {
             Event::VolumesBack => self.mount_volumes(),
             Event::Accept => self.back_up().and_then(|()| self.accept()),
             Event::RestoreWrongFirst => self.restore_wrong_first(),
+            Event::MemberLost => self.lose_member(),
+            Event::Rehearse => self.restore_copy(),
+            Event::BackUpCopy => self.back_up_copy(),
+            Event::RestoreByHand => self.restore_by_hand(),
+            Event::CleanUpAndLoss => self.clean_up_and_lose(),
             Event::Restore
             | Event::Wiped
             | Event::MajorityWiped
@@ -116,9 +131,15 @@ impl<W: World> Play<'_, W> {
             | Event::ChangeMembers
             | Event::AddUser
             | Event::LeasesEnd
+            | Event::Rehearse
+            | Event::RestoreByHand
             | Event::Inspect => cause.is_none(),
+            Event::MemberLost => cause.is_none() && self.hosts.len() == 3,
+            Event::BackUpCopy => cause.is_none() && self.spare != SpareHost::Idle,
             Event::RolledBack => cause.is_none() && self.copied.is_some(),
-            Event::MassDelete => cause.is_none() && self.judge.has_many_stored_keys(),
+            Event::MassDelete | Event::CleanUpAndLoss => {
+                cause.is_none() && self.judge.has_many_stored_keys()
+            }
             Event::Reinstall => cause != Some(Event::MassDelete),
             Event::VolumesBack => cause == Some(Event::VolumesLate),
             Event::Accept => cause.is_some(),

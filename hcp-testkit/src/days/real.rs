@@ -20,8 +20,8 @@ use self::program::Program;
 use self::protector::Protector;
 use self::store::Store;
 use super::{
-    Answer, Change, Command, Contents, Day, DiskAction, Host, Inventory, Pause, Readiness, Report,
-    Settings, World, WorldResult,
+    Answer, Change, Command, Contents, CopyAction, Day, DiskAction, Host, Inventory, Pause,
+    Readiness, Report, Settings, World, WorldResult,
 };
 
 /// `--period`. The recorder deletes old segments after every twelve periods.
@@ -129,6 +129,19 @@ impl World for RealWorld {
         self.members.disk(host, action)
     }
 
+    fn copy(&mut self, action: CopyAction) -> WorldResult {
+        self.members.copy(action)
+    }
+
+    fn restore_by_hand(&mut self, hosts: &[Host], backup: &str) -> WorldResult {
+        let snapshot = self.program.export(backup)?;
+        self.members.restore_by_hand(hosts, &snapshot)
+    }
+
+    fn has_unstarted_voter(&mut self) -> WorldResult<bool> {
+        self.members.has_unstarted_voter()
+    }
+
     fn protect(&mut self, is_on: bool) -> WorldResult {
         self.protector = is_on.then(Protector::new).transpose()?;
         self.supervise()
@@ -140,7 +153,7 @@ impl World for RealWorld {
     }
 
     fn run(&mut self, command: &Command) -> WorldResult<Answer> {
-        self.program.run(command, &self.members)
+        self.program.run(command, &mut self.members)
     }
 
     fn inventory(&mut self) -> WorldResult<Inventory> {

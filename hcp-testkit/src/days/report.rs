@@ -57,6 +57,10 @@ pub enum FaultKind {
     FalseAlarm,
     /// 5: A manifest or an encrypted store shows a key.
     PlainData,
+    /// 6: No hint leads to the replacement of a lost member.
+    NoReplacement,
+    /// 6: A replacement has lost a write, or has put the quorum at risk.
+    HarmfulReplacement,
 }
 
 impl FaultKind {

@@ -31,7 +31,7 @@ impl<W: World> Play<'_, W> {
         keys.map(|(key, _)| *key).collect()
     }
 
-    fn new_key(&self) -> Key {
+    pub(super) fn new_key(&self) -> Key {
         FIRST_KEYS + self.judge.ledger.fresh_number()
     }
 
@@ -176,7 +176,7 @@ impl<W: World> Play<'_, W> {
     }
 
     /// No segment has users or members, so the protector must take a backup.
-    fn wait_for_backup(&mut self, has_change: impl Fn(&Judge) -> bool) -> Played {
+    pub(super) fn wait_for_backup(&mut self, has_change: impl Fn(&Judge) -> bool) -> Played {
         self.wait_for(FaultKind::NoProtection, "a backup with the change", |play, _| {
             Ok(!play.is_protected || has_change(&play.judge))
         })

@@ -43,7 +43,11 @@ impl<W: World> Play<'_, W> {
                 } else if missing.is_empty() {
                     return Err(FaultKind::NoRestore.because("the answer names no next host"));
                 } else {
-                    host = self.dice.pick(&missing);
+                    let next = self.dice.pick(&missing);
+                    if self.mixes_up_hosts && self.dice.percent(25) {
+                        self.type_on_wrong_host(next, host, &flags)?;
+                    }
+                    host = next;
                 }
             }
         }
@@ -51,10 +55,30 @@ impl<W: World> Play<'_, W> {
             .because(format!("{VISITS} commands have not finished the restore")))
     }
 
+    fn type_on_wrong_host(&mut self, member: Host, host: Host, flags: &Restore) -> Played {
+        let answer = self.run(&Command::RestoreOnWrongHost(member, host, flags.clone()))?;
+        if answer.is_success && !answer.hosts("Not restored yet: ").contains(&member) {
+            let text = format!("m{member} is called restored, but its line was typed on m{host}");
+            return Err(FaultKind::FalseSuccess.because(text));
+        }
+        Ok(())
+    }
+
+    /// Runs a command. If the product asks which etcd is the production, the user answers, and repeats the command.
+    pub(super) fn run_for_original(&mut self, command: &Command) -> Played<Answer> {
+        let answer = self.run(command)?;
+        let Some(backup) = answer.backup_of_original().filter(|_| self.judge.has_backup_of_copy)
+        else {
+            return Ok(answer);
+        };
+        self.run_job(&Command::AcceptBranch(backup))?;
+        self.run(command)
+    }
+
     fn visit(&mut self, host: Host, is_planned: bool, flags: &Restore) -> Played<Answer> {
         let command = |mode| Command::Restore(host, mode, flags.clone());
         if !is_planned {
-            return self.run(&command(Mode::Plan));
+            return self.run_for_original(&command(Mode::Plan));
         } else if !self.dice.percent(15) {
             return self.run(&command(Mode::Run));
         }
@@ -80,7 +104,9 @@ impl<W: World> Play<'_, W> {
     }
 
     fn follow_one_hint(&mut self, host: Host, answer: &Answer, flags: &mut Restore) -> Played {
-        let hints = answer.hints();
+        // The user reads what each hint promises, and does not want an intended deletion undone.
+        let hints =
+            answer.hints(|hint| !self.judge.has_cleaned_up || !hint.contains("mass deletion"));
         if hints.is_empty() {
             return Err(
                 FaultKind::NoRestore.because(format!("no hint to follow:\n{}", answer.text))

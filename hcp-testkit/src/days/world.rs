@@ -22,6 +22,9 @@ pub const BIRTH_KEY: Key = 0;
 /// The keys that have a lease.
 pub const LEASED_KEYS: Range<Key> = 90_000..90_125;
 
+/// The host on which the user rehearses a restore.
+pub const SPARE_HOST: Host = 15;
+
 /// Hosts with etcd, a store, and the product. A world makes no choices, and checks nothing.
 #[expect(clippy::missing_errors_doc, reason = "`WorldResult` describes all errors")]
 pub trait World {
@@ -42,6 +45,12 @@ pub trait World {
     fn change(&mut self, change: &Change) -> WorldResult;
     /// Acts on the disk of a stopped member.
     fn disk(&mut self, host: Host, action: DiskAction) -> WorldResult;
+    /// Acts on the etcd of the [`SPARE_HOST`].
+    fn copy(&mut self, action: CopyAction) -> WorldResult;
+    /// Gives stopped hosts the data of a backup with `etcdutl`, which raises the revision by a billion.
+    fn restore_by_hand(&mut self, hosts: &[Host], backup: &str) -> WorldResult;
+    /// Returns `true` if a member that has never started counts for the quorum.
+    fn has_unstarted_voter(&mut self) -> WorldResult<bool>;
     /// Starts a protector of the running members, or kills it. A supervisor restarts a protector that exits.
     fn protect(&mut self, is_on: bool) -> WorldResult;
     /// Asks the protector for its state.
@@ -89,6 +98,19 @@ pub enum DiskAction {
     Copy,
     /// Replaces all files by the copy.
     PutBack,
+    /// Deletes all files, and gives the host new addresses.
+    Move,
+}
+
+/// An action on the etcd of the [`SPARE_HOST`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum CopyAction {
+    /// Starts etcd there, as a cluster of its own.
+    Start,
+    /// Gives a key a value, which the original never has.
+    Put(Key, usize),
+    /// Kills etcd there, if it runs.
+    Stop,
 }
 
 /// All that a client reads from a member.
@@ -128,6 +150,42 @@ pub enum Command {
     Accept,
     /// `etcd restore` on one host.
     Restore(Host, Mode, Restore),
+    /// The `etcd restore` of the first host's member, typed on the second host.
+    RestoreOnWrongHost(Host, Host, Restore),
+    /// `backup take` of the etcd on the [`SPARE_HOST`], under the name of the original.
+    TakeCopy,
+    /// `backup accept --backup ID`
+    AcceptBranch(String),
+    /// `etcd status`
+    Status,
+    /// `etcd repair` on one host. The world starts etcd with the settings that the command prints.
+    Replace(Replace),
+}
+
+/// The flags of a replacement.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Replace {
+    /// The host of the member.
+    pub host: Host,
+    /// `--endpoints`
+    pub endpoints: String,
+    /// `--peer-url`
+    pub names_peer_url: bool,
+    /// `--accept-cluster`
+    pub accepts_cluster: bool,
+    /// The moment at which the command is killed.
+    pub kill: Option<Kill>,
+}
+
+/// A moment in a replacement.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Kill {
+    /// The command has announced the step with this number.
+    AtStep(usize),
+    /// The command has printed the settings.
+    AtSettings,
+    /// etcd has been started with the settings.
+    AfterStart,
 }
 
 /// The way in which a restore runs.
@@ -145,6 +203,7 @@ pub enum Mode {
 
 /// The flags of a restore that are the same on all hosts.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub struct Restore {
     /// The data.
     pub choice: Choice,
@@ -154,6 +213,8 @@ pub struct Restore {
     pub ignore_survivor: bool,
     /// `--others-are-gone`
     pub others_are_gone: bool,
+    /// `--copy`
+    pub is_copy: bool,
     /// `--initial-cluster`, unless the list is empty.
     pub members: Vec<Host>,
 }
@@ -168,6 +229,8 @@ pub enum Choice {
     LastGood,
     /// `--at REVISION`
     Revision(u64),
+    /// `--at TIME`
+    Time(Timestamp),
     /// `--backup ID`
     Backup(String),
 }
@@ -196,6 +259,8 @@ pub struct StoredBackup {
     pub users: Option<usize>,
     /// `true` if the manifest is known to have the present voters.
     pub has_present_voters: bool,
+    /// `true` if the backup was taken on the [`SPARE_HOST`].
+    pub is_of_spare_host: bool,
 }
 
 /// A file with recorded changes.

@@ -50,6 +50,10 @@ impl ChainId {
         (id.name() == name).then_some(id)
     }
 
+    pub(in crate::backup) fn cluster_id(&self) -> Option<crate::ClusterId> {
+        self.owner.split('-').next()?.parse().ok()
+    }
+
     pub(in crate::backup) fn name(&self) -> String {
         format!("{}-{}", stem(self.began), self.owner)
     }

@@ -13,7 +13,8 @@ use crate::time::whole_seconds;
 #[non_exhaustive]
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Listing {
-    /// The backups whose snapshots are there, the newest first. Folds, and backups from the future, come last.
+    /// The backups whose snapshots are there, the newest first. Folds, backups from the future, and
+    /// [those of copies](Backup::is_of_copy) come last.
     pub backups: Vec<Backup>,
     /// The entries with a flaw, the last written first. Show them wherever you show the backups.
     pub flawed: Vec<Flawed>,
@@ -84,7 +85,12 @@ impl Listing {
         match flawed.find(|entry| first.is_none_or(|first| entry.may_be_newer_than(first))) {
             Some(entry) => Err(BackupError::NewestInDoubt(Box::new(entry.clone()))),
             None => match first.and_then(Backup::open_loss) {
-                Some(loss) => Err(BackupError::DataLost(Box::new(loss.clone()))),
+                Some(loss) => {
+                    let good = self.backups.iter().find(|backup| backup.id() == loss.last_good);
+                    let loss =
+                        good.map_or_else(|| loss.clone(), |it| loss.with_deletion_in(it, None));
+                    Err(BackupError::DataLost(Box::new(loss)))
+                }
                 None => Ok(first),
             },
         }

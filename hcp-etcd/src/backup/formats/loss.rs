@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::ancestry::MassDeletion;
-use crate::backup::Backup;
+use crate::backup::{Backup, Moment};
 
 /// A loss of data in etcd. Each later backup has this mark, until a restore, the return of the data, or
 /// [`BackupStore::accept_loss`](crate::backup::BackupStore::accept_loss). No default chooses such a backup.
@@ -25,6 +25,21 @@ pub struct Loss {
     /// `true` if a person has accepted the state after the loss.
     #[serde(default)]
     pub is_accepted: bool,
+    /// Only in an error: a mass deletion before this loss. `last-good` goes back behind both events.
+    #[serde(skip)]
+    pub earlier_deletion: Option<Box<EarlierDeletion>>,
+}
+
+/// A mass deletion that nobody has accepted, and the data between that deletion and a later loss.
+#[non_exhaustive]
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct EarlierDeletion {
+    /// The deletion.
+    pub deletion: MassDeletion,
+    /// The id of the last backup from before the loss.
+    pub backup: String,
+    /// The last moment before the loss, if a recording has later writes than that backup.
+    pub moment: Option<Moment>,
 }
 
 /// The stored decision of a person.
@@ -60,6 +75,21 @@ impl Backup {
     }
 }
 
+impl Loss {
+    /// Returns the loss with the mass deletion that its last good backup has, if there is one.
+    pub(in crate::backup) fn with_deletion_in(
+        &self,
+        good: &Backup,
+        moment: Option<Moment>,
+    ) -> Self {
+        let earlier = |deletion: &MassDeletion| {
+            let backup = good.id().to_owned();
+            Box::new(EarlierDeletion { deletion: deletion.clone(), backup, moment })
+        };
+        Self { earlier_deletion: good.open_deletion().map(earlier), ..self.clone() }
+    }
+}
+
 impl fmt::Display for Loss {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { last_good, time, revision, .. } = self;
@@ -68,8 +98,14 @@ impl fmt::Display for Loss {
             "etcd has lost data after {time:.3}, when it had revision {revision}; the last good backup is {}",
             last_good.escape_debug()
         )?;
-        if self.is_recorded {
-            f.write_str(", and the moment `last-good` also has the later recorded changes")?;
+        if let Some(EarlierDeletion { deletion, .. }) = self.earlier_deletion.as_deref() {
+            write!(
+                f,
+                "; before that loss, a mass deletion has removed most of the {} keys, after revision {}",
+                deletion.keys, deletion.revision
+            )?;
+        } else if self.is_recorded {
+            f.write_str(", and a recording has the later changes")?;
         }
         Ok(())
     }

@@ -9,6 +9,7 @@ use object_store::path::Path;
 use serde::{Deserialize, Serialize};
 
 use super::ancestry::{Ancestry, Cause, Continuity, Decline, Fork, MassDeletion};
+use super::copies::{CopyPair, CopyReason};
 use super::sample::Sample;
 use crate::counted::counted;
 use crate::health::HashKv;
@@ -91,6 +92,12 @@ pub struct Backup {
     pub(in crate::backup) mass_deletion: Option<Box<MassDeletion>>,
     #[serde(default, rename = "ancestry_1", skip_serializing_if = "Option::is_none")]
     pub(in crate::backup) ancestry: Option<Box<Ancestry>>,
+    /// An empty list says that the writer has looked for a copy, and has found none.
+    #[serde(default, rename = "copies_1", skip_serializing_if = "Option::is_none")]
+    pub(in crate::backup) copies: Option<Box<[CopyPair]>>,
+    /// A listing sets this, because a person can choose the other cluster later.
+    #[serde(skip)]
+    pub(in crate::backup) copy_reason: Option<CopyReason>,
     /// The snapshot file, unless it is plain.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(in crate::backup) encoded: Option<Box<Encoded>>,
@@ -341,6 +348,11 @@ pub(in crate::backup) fn stem_of(file: &Path) -> Option<&str> {
     (is_known && stem.bytes().zip(pattern).all(fits)).then_some(stem)
 }
 
+/// Returns `true` if the file is the snapshot of a backup.
+pub(in crate::backup) fn is_snapshot(file: &Path) -> bool {
+    stem_of(file).is_some() && file.filename().is_some_and(|name| name.contains(".db"))
+}
+
 /// Rounds up to tenths, so that a small backup does not have 0.0 MB.
 fn megabytes(bytes: u64) -> String {
     let tenths = bytes.div_ceil(100_000);
@@ -381,6 +393,9 @@ impl fmt::Display for Backup {
             }
             (None, Some(imported)) => write!(f, "\n  {imported}")?,
             (None, None) => {}
+        }
+        if self.is_of_copy() {
+            f.write_str("\n  note: this backup is of a copy, so no default chooses it")?;
         }
         if let Some(loss) = self.open_loss() {
             write!(f, "\n  WARNING: taken after a loss: {loss}")?;

@@ -223,11 +223,11 @@ impl fmt::Display for Folded {
         write!(f, "folded from {} at revision {}: ", self.base.escape_debug(), self.base_revision)?;
         match self.proved_revision {
             Some(revision) => {
-                write!(f, "etcd's own hash proves revision {revision}; any later ones")?;
+                write!(f, "the data up to revision {revision} match a hash from etcd")?;
             }
-            None => f.write_str("etcd has reported no hash since; the later revisions")?,
+            None => f.write_str("etcd has reported no hash since that backup")?,
         }
-        f.write_str(" are complete, and have the digests of their segments")?;
+        f.write_str("; no later revision is missing, and each segment has the right checksum")?;
         self.warnings().iter().try_for_each(|warning| write!(f, "; {warning}"))
     }
 }

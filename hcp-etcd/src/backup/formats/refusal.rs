@@ -115,11 +115,36 @@ pub enum RestoreRefusal {
         members: String,
     },
     /// A member still accepts connections at its peer URL.
-    #[error("{member} still runs; stop etcd on all hosts first")]
+    #[error("{member} still runs{}; for a restore, stop etcd on all hosts first", if serving.is_empty() { "" } else { ", and so does a majority of the members; if only the member on this host has failed, replace that member instead, which loses no write" })]
     #[non_exhaustive]
     Running {
         /// The member.
         member: MemberName,
+        /// The client URLs of the members that run, if they are a majority, and the member on this host is stopped.
+        serving: Vec<String>,
+    },
+    /// Two clusters are backed up under one name, and the copy has newer data than the original.
+    #[error(
+        "two etcd clusters are backed up under this name, and the store cannot tell which is the production: the original has the backup {} and data up to {original_time:.0}; a copy at other addresses has the backup {} from {copy_time:.0}; accept the branch of the production, or name a backup",
+        original.escape_debug(), copy.escape_debug()
+    )]
+    #[non_exhaustive]
+    TwoBranches {
+        /// The id of the original's newest backup.
+        original: String,
+        /// The time of the original's last stored data.
+        original_time: Timestamp,
+        /// The id of the copy's newest backup.
+        copy: String,
+        /// The time of that backup.
+        copy_time: Timestamp,
+    },
+    /// The snapshot of a flawed entry may have the newest data that exist.
+    #[error("the snapshot {} may be intact, so nothing was deleted; import that file first, or delete it on purpose", snapshot.escape_debug())]
+    #[non_exhaustive]
+    IntactSnapshot {
+        /// The path of the snapshot in the store.
+        snapshot: String,
     },
     /// No old data show under which user etcd runs.
     #[error("{} has no data that show under which user etcd runs; name that user, even if it is root", data_dir.display())]

@@ -33,6 +33,20 @@ pub(in crate::backup) struct Landmark {
     pub(in crate::backup) modified_rank: u64,
 }
 
+impl Sample {
+    /// Returns the landmarks of both samples that describe the same key.
+    pub(in crate::backup) fn shared_with<'a>(
+        &'a self,
+        other: &'a Self,
+    ) -> impl Iterator<Item = (&'a Landmark, &'a Landmark)> {
+        self.landmarks.iter().filter_map(|own| {
+            let is_same =
+                |mark: &&Landmark| (mark.created, mark.name_check) == (own.created, own.name_check);
+            Some((own, other.landmarks.iter().find(is_same)?))
+        })
+    }
+}
+
 impl From<Landmark> for String {
     fn from(landmark: Landmark) -> Self {
         let Landmark {

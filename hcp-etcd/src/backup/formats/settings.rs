@@ -1,6 +1,7 @@
 //! [`Settings`]: the state of etcd that a snapshot has, and a recording lacks.
 
 use std::collections::BTreeSet;
+use std::fmt::Display;
 
 use serde::{Deserialize, Serialize};
 
@@ -31,8 +32,15 @@ impl Settings {
 /// A voter has no name until it has started, so the list is not final before that.
 fn of_members(list: &[ListedMember]) -> Option<u32> {
     let voters = || list.iter().filter(|member| !member.is_learner);
-    let lines = voters().map(|member| format!("{}={}\n", member.name, member.peer_urls.join(",")));
-    voters().all(ListedMember::is_started).then(|| checksum(lines))
+    let members = voters().map(|member| (&member.name, member.peer_urls.join(",")));
+    voters().all(ListedMember::is_started).then(|| members_checksum(members))
+}
+
+/// Returns the value of [`Settings::members`] for these names and peer URLs.
+pub(in crate::backup) fn members_checksum(
+    members: impl Iterator<Item = (impl Display, impl Display)>,
+) -> u32 {
+    checksum(members.map(|(name, urls)| format!("{name}={urls}\n")))
 }
 
 fn of_alarms(alarms: &[Alarm]) -> u32 {

@@ -17,6 +17,9 @@ pub enum DataWarning {
         time: Timestamp,
         /// Their revision.
         revision: u64,
+        /// `true` if etcd has received these writes after it had lost its data.
+        #[serde(skip_serializing_if = "std::ops::Not::not")]
+        is_after_loss: bool,
     },
     /// An earlier restore has not taken the last good data, which the store still has.
     #[non_exhaustive]
@@ -51,6 +54,8 @@ pub enum DataWarning {
         holder: String,
         /// Its revision.
         revision: u64,
+        /// The reason why its writes do not count.
+        cause: Divergence,
     },
     /// A member, an import or the store could not be checked for newer data.
     #[non_exhaustive]
@@ -74,12 +79,81 @@ pub enum DataWarning {
         /// The peer URLs in the data.
         peer_urls: Vec<String>,
     },
+    /// A copy of etcd was recently backed up under the same name. The chosen data are those of the original.
+    #[non_exhaustive]
+    LivingCopy {
+        /// The id of the copy's newest backup.
+        backup: String,
+        /// The time of that backup.
+        time: Timestamp,
+    },
+    /// The named backup is that of a copy.
+    #[non_exhaustive]
+    OfCopy,
+    /// `last-good` has gone back behind a loss, and also behind an earlier mass deletion.
+    #[non_exhaustive]
+    BeforeDeletion {
+        /// The id of the last backup from before the loss.
+        backup: String,
+        /// The end of the recording that continues that backup, if there is one.
+        time: Option<Timestamp>,
+    },
+    /// The old members still run, so the restore makes a copy.
+    #[non_exhaustive]
+    OldMembersRun {
+        /// The peer URLs that answer.
+        peer_urls: Vec<String>,
+    },
+    /// This host does not have the peer address of the member that gets the data.
+    #[non_exhaustive]
+    AddressElsewhere {
+        /// The peer URL of that member.
+        peer_url: String,
+        /// The member whose address this host has instead. The restore then does not count.
+        own_member: Option<String>,
+    },
+    /// A member in the data has several peer URLs, and keeps only the first URL.
+    #[non_exhaustive]
+    PeerUrlsDropped {
+        /// The URLs that the restored cluster lacks.
+        peer_urls: Vec<String>,
+    },
+}
+
+/// The reason why the writes of a member or of an import do not continue the chosen data.
+#[non_exhaustive]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Divergence {
+    /// They belong to another history, as after a loss of data.
+    Loss,
+    /// They follow a mass deletion.
+    MassDeletion,
+    /// They follow another restore.
+    Restore,
+    /// No evidence says whether they continue the chosen data.
+    Unproved,
+}
+
+impl fmt::Display for Divergence {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Loss => "they have another history than the chosen data, as after a loss of data",
+            Self::MassDeletion => "they are from after a mass deletion",
+            Self::Restore => "they are from after another restore",
+            Self::Unproved => "they are not proved to have the history of the chosen data",
+        })
+    }
 }
 
 impl fmt::Display for DataWarning {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::LaterData { time, revision } => write!(
+            Self::LaterData { time, revision, is_after_loss: true } => write!(
+                f,
+                "etcd has received writes after it had lost its data, up to its new revision {revision} at {time:.3}; the chosen data lack these writes"
+            ),
+            Self::LaterData { time, revision, .. } => write!(
                 f,
                 "the store has later writes, up to revision {revision} at {time:.3}, which the chosen data lack"
             ),
@@ -100,10 +174,44 @@ impl fmt::Display for DataWarning {
                 "the chosen data are not proved to continue the backup {}; if etcd has lost data since, choose that backup",
                 backup.escape_debug()
             ),
-            Self::OtherData { holder, revision } => write!(
+            Self::OtherData { holder, revision, cause } => write!(
                 f,
-                "{} has other data, up to revision {revision}, which are not restored: they follow a loss, a mass deletion or another restore, or are not proved to have the history of the chosen data",
+                "{} has other data, up to revision {revision}, which are not restored: {cause}",
                 holder.escape_debug()
+            ),
+            Self::LivingCopy { backup, time } => write!(
+                f,
+                "a copy of this etcd is backed up under the same name, last at {time:.0}; the chosen data are those of the original; if the copy is the production by now, choose the backup {}",
+                backup.escape_debug()
+            ),
+            Self::OfCopy => {
+                f.write_str("the chosen backup is of a copy, and not of the original etcd")
+            }
+            Self::BeforeDeletion { backup, time } => {
+                f.write_str("the chosen data are from before a mass deletion, and lack all writes between that deletion and the later loss; if the deletion was intended, choose ")?;
+                match time {
+                    Some(time) => write!(f, "the moment {time} instead"),
+                    None => write!(f, "the backup {} instead", backup.escape_debug()),
+                }
+            }
+            Self::OldMembersRun { peer_urls } => write!(
+                f,
+                "the old members still answer at {}, so this restore makes a COPY; to move etcd to this host instead, stop the old members first, and then restore",
+                peer_urls.join(", ").escape_debug()
+            ),
+            Self::AddressElsewhere { peer_url, own_member: Some(member) } => write!(
+                f,
+                "this is the host of {}, and it lacks the address of {peer_url}; so these data do not count as restored; run this command on the right host",
+                member.escape_debug()
+            ),
+            Self::AddressElsewhere { peer_url, .. } => write!(
+                f,
+                "this host lacks the address of {peer_url}, so the members may never find each other; if the addresses are new, list all members with their new peer URLs"
+            ),
+            Self::PeerUrlsDropped { peer_urls } => write!(
+                f,
+                "each restored member gets only one peer URL; to get {} back, run `etcdctl member update` afterwards",
+                peer_urls.join(", ").escape_debug()
             ),
             Self::ClosedDirectory { directory, user } => write!(
                 f,
@@ -112,7 +220,7 @@ impl fmt::Display for DataWarning {
             ),
             Self::OtherCluster { peer_urls } => write!(
                 f,
-                "these data are of ANOTHER etcd, with the members {}; unless you are moving that etcd here, check the name of the backups",
+                "these data are of ANOTHER etcd, with the members {}; unless you are moving that etcd here, check the name of the backups, or restore a copy",
                 peer_urls.join(", ").escape_debug()
             ),
             Self::NotCompared { holder, problem } => write!(

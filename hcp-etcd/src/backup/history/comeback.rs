@@ -41,6 +41,14 @@ impl Fall {
         let Some(newest) = backups.first().filter(|it| it.open_loss().is_none()) else {
             return Comeback::NotProved;
         };
+        // A restore with `etcdutl` keeps the cluster id, and lowers the raft term.
+        let is_restored = newest.fork().is_some_and(|fork| fork.cause == Cause::Restore)
+            && newest.revision > self.was.revision
+            && backups.iter().any(|it| it.time < self.after && it.fork() != newest.fork())
+            && backups.iter().all(|it| it.time > self.after || it.fork() != newest.fork());
+        if is_restored {
+            return Comeback::Proved;
+        }
         let has_returned =
             newest.fork().is_some_and(|fork| fork.cause == Cause::Return && fork.time > self.after);
         if !has_returned && !backups.iter().filter(|it| it.time > self.after).all(is_exact) {

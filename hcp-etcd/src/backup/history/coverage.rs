@@ -11,6 +11,7 @@ use object_store::path::Path;
 use crate::backup::Backup;
 use crate::backup::formats::chain::{Chain, ChainId, SegmentFile};
 use crate::backup::formats::clock_watch::SKEW;
+use crate::backup::formats::copies::{ChosenClusters, CopyPair};
 use crate::backup::formats::last_proof::LastProof;
 use crate::backup::formats::listing::{Flaw, Flawed};
 use crate::backup::formats::loss::Acceptance;
@@ -39,6 +40,11 @@ pub(in crate::backup) struct Coverage {
     pub(in crate::backup) flawed: Vec<Flawed>,
     /// The files that cannot be understood.
     pub(in crate::backup) unknown: Vec<Unusable>,
+    pub(in crate::backup) chosen: ChosenClusters,
+    /// The pairs that a writer is about to store.
+    pub(in crate::backup) assumed: Vec<CopyPair>,
+    pub(in crate::backup) chains_of_copies: Vec<Chain>,
+    pub(in crate::backup) restores_of_copies: Vec<Run>,
 }
 
 /// A span, with its chain and its files.
@@ -66,13 +72,15 @@ impl Coverage {
         for backup in &mut backups {
             backup.revision = backup.revision.max(EMPTY);
         }
-        self.mark(&mut backups, |backup| {
-            self.flawed
-                .iter()
-                .any(|entry| entry.flaw == Flaw::FromFuture && entry.time == Some(backup.time))
-        });
+        self.mark(&mut backups, |backup| self.is_from_future(backup));
         self.backups = backups;
+        self.set_copies_aside();
         self
+    }
+
+    pub(super) fn is_from_future(&self, backup: &Backup) -> bool {
+        let mut flawed = self.flawed.iter();
+        flawed.any(|entry| entry.flaw == Flaw::FromFuture && entry.time == Some(backup.time))
     }
 
     pub(in crate::backup) fn recorded(&self, cluster: &str) -> Recorded {
@@ -149,9 +157,9 @@ impl Coverage {
         all
     }
 
-    /// Returns the backups that were taken of a running etcd.
+    /// Returns the backups that were taken of a running etcd, without those of copies.
     pub(in crate::backup) fn taken(&self) -> impl Iterator<Item = &Backup> {
-        self.backups.iter().filter(|backup| backup.imported.is_none())
+        self.backups.iter().filter(|backup| backup.imported.is_none() && !backup.is_of_copy())
     }
 
     /// Returns `true` if a chain with earlier times has followed this one.

@@ -12,7 +12,15 @@ use crate::backup::formats::chain::{Chain, SegmentFile};
 
 impl Coverage {
     /// Returns the ids of the backups that stay, whatever the retention says.
-    pub(in crate::backup) fn needed_backups(&self) -> BTreeSet<&str> {
+    pub(in crate::backup) fn needed_backups(&self) -> BTreeSet<String> {
+        let copies = self.copies().into_iter();
+        let views: Vec<_> =
+            copies.filter_map(|copy| self.seen_from_copy(copy.backup.cluster_id)).collect();
+        let needed = views.iter().chain([self]).flat_map(Self::needed_by_one_cluster);
+        needed.map(str::to_owned).collect()
+    }
+
+    fn needed_by_one_cluster(&self) -> BTreeSet<&str> {
         // Each recording keeps a backup to build on, until its segments have expired.
         let bases = self.chains.iter().filter_map(|chain| {
             self.bases(chain).into_iter().rfind(|base| base.revision < chain.last_revision())
@@ -61,6 +69,8 @@ impl Coverage {
             })
             .collect();
         states.extend(deletions.into_iter().filter_map(|deletion| self.before_deletion(deletion)));
+        // A person may have intended the mass deletion before a loss.
+        states.extend(self.before_loss());
         // Only the restored data show that a restore has left out good data.
         if let Some(run) = self.restores.first()
             && states.iter().any(|head| !run.precedes(head.backup))

@@ -77,6 +77,20 @@ impl Coverage {
         Prefix { coverage: self, backups: &self.in_order(), restores: &self.restores }.head(aim)
     }
 
+    /// Returns the last state before an open loss, even if that state follows a mass deletion.
+    pub(super) fn before_loss(&self) -> Option<Head<'_>> {
+        let all = Prefix { coverage: self, backups: &self.in_order(), restores: &self.restores };
+        all.open_loss()?;
+        all.without_loss().newest().map(Head::earlier)
+    }
+
+    /// Returns the highest revision that a backup, a recording or a restored cluster has had.
+    pub(in crate::backup) fn highest_revision(&self) -> u64 {
+        let backups = self.backups.iter().map(|backup| backup.revision);
+        let recorded = self.stretches().into_iter().map(|stretch| stretch.span.last_revision);
+        backups.chain(recorded).chain(self.restores.iter().map(Run::revision)).max().unwrap_or(0)
+    }
+
     /// Returns the backups that were taken of a running etcd, the newest first.
     pub(in crate::backup) fn in_order(&self) -> Vec<&Backup> {
         let mut backups: Vec<_> = self.taken().collect();

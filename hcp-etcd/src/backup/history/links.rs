@@ -7,6 +7,7 @@ use super::census::has_recovered;
 use super::coverage::Coverage;
 use crate::backup::formats::ancestry::Cause;
 use crate::backup::formats::chain::SegmentFile;
+use crate::backup::formats::sample::Sample;
 use crate::backup::{Backup, Loss};
 use crate::snapshot::is_restored;
 use crate::topology::ClusterId;
@@ -38,15 +39,7 @@ impl Backup {
         if self.is_placed_after(older) {
             return self.fork().filter(|own| older.fork() != Some(own)).map(|fork| fork.cause);
         }
-        let is_unrelated = self.sample().zip(older.sample()).is_some_and(|(own, other)| {
-            other.keys > 0
-                && !own.landmarks.iter().any(|mark| {
-                    other
-                        .landmarks
-                        .iter()
-                        .any(|old| (old.created, old.name_check) == (mark.created, mark.name_check))
-                })
-        });
+        let is_unrelated = self.sample().is_some_and(|own| older.is_unrelated_to(own));
         if self.is_restored_since(older) {
             Some(Cause::Restore)
         } else if self.lacks_data_of(older) || self.has_older_compaction(older) {
@@ -54,6 +47,24 @@ impl Backup {
         } else {
             (is_unrelated || self.cluster_id != older.cluster_id).then_some(Cause::Unproved)
         }
+    }
+
+    /// Returns `true` if this backup has keys, and its sample shares no key with the other sample.
+    pub(super) fn is_unrelated_to(&self, other: &Sample) -> bool {
+        self.sample().is_some_and(|own| own.keys > 0 && own.shared_with(other).next().is_none())
+    }
+
+    /// Returns `true` if two manifests alone suggest that this backup continues the older backup.
+    pub(super) fn seems_to_continue(&self, older: &Self) -> bool {
+        let Some((own, other)) = self.sample().zip(older.sample()) else { return false };
+        let has_same_row = own.shared_with(other).any(|(new, old)| {
+            (new.modified, new.version, new.row_check) == (old.modified, old.version, old.row_check)
+        });
+        has_same_row
+            && own.shared_with(other).all(|(new, old)| new.version >= old.version)
+            && self.revision >= older.revision
+            && !self.is_reborn_since(older)
+            && !self.has_older_compaction(older)
     }
 
     /// Returns `true` if the writer of this manifest has decided how the backup follows `older`.
@@ -90,7 +101,8 @@ impl Loss {
     pub fn among(backups: &[Backup]) -> Option<Self> {
         let mut previous = None;
         let mut loss = None;
-        for backup in backups.iter().rev().filter(|backup| backup.imported.is_none()) {
+        let counts = |backup: &&Backup| backup.imported.is_none() && !backup.is_of_copy();
+        for backup in backups.iter().rev().filter(counts) {
             let derived = previous
                 .and_then(|previous| Coverage::default().derived_loss(previous, loss, backup));
             loss = backup.loss.as_deref().cloned().or(derived).filter(|loss| !loss.is_accepted);
@@ -107,6 +119,7 @@ impl Loss {
             revision: end.map_or(good.revision, |end| end.last),
             is_recorded: end.is_some(),
             is_accepted: false,
+            earlier_deletion: None,
         }
     }
 }
@@ -121,8 +134,12 @@ impl Coverage {
         backups: &mut [Backup],
         is_from_future: impl Fn(&Backup) -> bool,
     ) {
+        self.sort_out_copies(backups);
         let counts = |backup: &Backup| {
-            backup.imported.is_none() && !is_from_future(backup) && !self.is_misdated(backup)
+            backup.imported.is_none()
+                && !backup.is_of_copy()
+                && !is_from_future(backup)
+                && !self.is_misdated(backup)
         };
         // Within one branch, the revisions give the order, whatever the clocks have said.
         let is_one_branch = |a: &Backup, b: &Backup| {

@@ -15,6 +15,10 @@ pub struct Branches {
     list: Vec<Branch>,
     latest: Option<State>,
     last_good: Option<State>,
+    /// The state before a loss, if `last-good` also goes back behind a mass deletion.
+    before_loss: Option<State>,
+    /// The id of the newest backup of each copy.
+    copies: Vec<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -69,7 +73,14 @@ impl Coverage {
             });
         }
         let state = |aim| self.choose(aim).ok().flatten().as_ref().map(State::of);
-        Branches { list, latest: state(Aim::LATEST), last_good: state(Aim::LAST_GOOD) }
+        let before_loss = self.before_loss().filter(|head| head.backup.open_deletion().is_some());
+        Branches {
+            list,
+            latest: state(Aim::LATEST),
+            last_good: state(Aim::LAST_GOOD),
+            before_loss: before_loss.as_ref().map(State::of),
+            copies: self.copies().iter().map(|copy| copy.backup.id().to_owned()).collect(),
+        }
     }
 }
 
@@ -78,6 +89,7 @@ impl Branches {
     #[must_use]
     pub fn is_trivial(&self) -> bool {
         self.list.len() <= 1
+            && self.copies.is_empty()
             && self.latest == self.last_good
             && self.latest.as_ref().is_none_or(|state| state.recorded_revision.is_none())
     }
@@ -104,6 +116,16 @@ impl fmt::Display for Branches {
                     writeln!(f, ": {} backups, from {first:.0} to {last:.0}", times.len())?;
                 }
             }
+        }
+        for newest in &self.copies {
+            let newest = newest.escape_debug();
+            writeln!(
+                f,
+                "a copy at other addresses, which no default chooses: up to the backup {newest}"
+            )?;
+        }
+        if let Some(state) = &self.before_loss {
+            writeln!(f, "between the mass deletion and the loss, the store ends with {state}")?;
         }
         match &self.latest {
             Some(state) => write!(f, "a restore of `latest` chooses {state}")?,

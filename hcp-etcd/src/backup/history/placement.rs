@@ -1,89 +1,36 @@
-//! [`Past`]: gives a new backup its branch, and its marks of a loss or of a mass deletion.
+//! Gives a new backup its branch, and its marks of a loss or of a mass deletion.
 
 use super::census::has_recovered;
-use super::coverage::Coverage;
-use super::survey::{Reference, Surveyed};
+use super::past::Past;
+use super::survey::Surveyed;
 use crate::backup::formats::ancestry::{Ancestry, Cause, Continuity, Evidence, Fork};
-use crate::backup::formats::chain::{ChainId, SegmentFile};
+use crate::backup::formats::copies::{CopyPair, CopyReason};
 use crate::backup::formats::run::Run;
-use crate::backup::formats::sample::Sample;
-use crate::backup::formats::trail::Mark;
 use crate::backup::{Backup, Loss, MassDeletion};
+use crate::snapshot::restore::{FIRST_REVISION_BY_TIME, is_revision_of_copy};
 
 /// The indexes of the references.
 const PREVIOUS: usize = 0;
 const GOOD: usize = 1;
-
-/// The store's knowledge of a cluster. Read it before etcd is asked: etcd then has all of these
-/// data, unless it has lost some.
-pub(in crate::backup) struct Past {
-    pub(in crate::backup) previous: Tip,
-    /// The last data from before the loss, if `previous` has an open loss.
-    pub(in crate::backup) good: Option<Tip>,
-    /// The restore that has followed `previous`.
-    pub(in crate::backup) restore: Option<Run>,
-    /// The restore whose cluster has no backup yet, and the backup on which its data build. Backups
-    /// with an open loss may have followed that restore.
-    restored: Option<(Run, Backup)>,
-    /// The samples of all backups, if the restored backup has none.
-    samples: Vec<Sample>,
-}
-
-/// A backup, and the end of the recording that continues it.
-pub(in crate::backup) struct Tip {
-    pub(in crate::backup) backup: Backup,
-    pub(in crate::backup) end: Option<(ChainId, SegmentFile)>,
-    /// The marks in the last header of that file. The caller reads them.
-    pub(in crate::backup) marks: Vec<Mark>,
-}
-
-impl Tip {
-    fn new(coverage: &Coverage, backup: &Backup) -> Self {
-        let end = coverage.recorded_end(backup).map(|(chain, file)| (chain.id.clone(), file));
-        Self { backup: backup.clone(), end, marks: Vec::new() }
-    }
-
-    fn loss(&self) -> Loss {
-        Loss::after(&self.backup, self.end.as_ref().map(|(_, file)| *file))
-    }
-
-    fn reference(&self) -> Reference {
-        Reference {
-            revision: self.loss().revision,
-            marks: self.marks.clone(),
-            ..Reference::of(&self.backup)
-        }
-    }
-}
+/// The greatest number of pairs that a manifest passes on.
+const MOST_PAIRS: usize = 8;
 
 impl Past {
-    pub(in crate::backup) fn new(coverage: &Coverage, previous: &Backup) -> Self {
-        let restore = coverage.restores.first().filter(|run| !run.precedes(previous));
-        let good = previous.open_loss().and_then(|loss| coverage.backup(&loss.last_good));
-        let unsaved =
-            coverage.restores.first().filter(|run| !run.precedes(good.unwrap_or(previous)));
-        let restored = restore
-            .or(unsaved)
-            .and_then(|run| Some((run.clone(), coverage.source_of(run)?.backup.clone())));
-        let lacks_sample = restored.as_ref().is_some_and(|(_, source)| source.sample().is_none());
-        let samples = coverage.taken().filter_map(Backup::sample).filter(|_| lacks_sample);
-        Self {
-            previous: Tip::new(coverage, previous),
-            good: good.map(|good| Tip::new(coverage, good)),
-            restore: restore.cloned(),
-            samples: samples.cloned().collect(),
-            restored,
-        }
+    /// Returns the other past if etcd is not proved to continue this branch. Survey the snapshot again for that past.
+    pub(in crate::backup) fn fallback_for(&self, surveyed: &Surveyed) -> Option<&Self> {
+        let is_restored = surveyed.last_raise > Some(self.previous.loss().revision);
+        self.fallback.as_deref().filter(|_| is_restored || !surveyed.continues(PREVIOUS).is_yes())
     }
 
-    /// Returns the references for the survey of the new snapshot.
-    pub(in crate::backup) fn references(&self) -> Vec<Reference> {
-        let mut references = vec![self.previous.reference()];
-        if let Some((good, loss)) = self.good.as_ref().zip(self.previous.backup.open_loss()) {
-            let known = good.reference();
-            references.push(Reference { revision: known.revision.max(loss.revision), ..known });
-        }
-        references
+    /// Returns the restore whose cluster this etcd should be, unless etcd has stayed where it was,
+    /// and the restore has gone to other addresses.
+    pub(in crate::backup) fn expected_restore(&self, new: &Backup) -> Option<&Run> {
+        let previous = &self.previous.backup;
+        let has_stayed =
+            new.cluster_id == previous.cluster_id && new.members() == previous.members();
+        let is_beside =
+            |run: &Run| has_stayed && new.is_elsewhere_than(Some(run.members_checksum()));
+        self.restore.as_ref().filter(|run| !is_beside(run))
     }
 
     /// `by_hash` is etcd's own answer, which only a previous backup without a sample needs.
@@ -95,15 +42,16 @@ impl Past {
     ) {
         let previous = &self.previous.backup;
         let good = self.good.as_ref().map(|good| &good.backup);
-        let continuity = self.continuity(new, &surveyed, by_hash);
+        let mut continuity = self.continuity(new, &surveyed, by_hash);
+        self.note_copies(new, &surveyed);
+        let restored = self.restore_since(new, &surveyed, continuity);
+        if restored == Some(Cause::Unproved) {
+            continuity = Continuity::Unknown;
+        }
         let is_back = good.is_some_and(|good| !new.is_reborn_since(good))
             && surveyed.is_from_before_loss(GOOD, PREVIOUS);
         let cause = match continuity {
-            _ if new.is_restored_since(previous)
-                && good.is_none_or(|good| new.is_restored_since(good)) =>
-            {
-                Some(Cause::Restore)
-            }
+            _ if restored.is_some() => restored,
             _ if is_back => Some(Cause::Return),
             Continuity::No => Some(Cause::Loss),
             Continuity::Unknown => Some(Cause::Unproved),
@@ -118,7 +66,7 @@ impl Past {
             Some(Cause::Unproved) | None => inherited,
         };
         let deletion = match cause {
-            _ if loss.is_some() => None,
+            _ if loss.is_some() || self.is_new_copy(new) => None,
             Some(Cause::Restore) => {
                 self.deletion_since_restore(good.unwrap_or(previous), &surveyed)
             }
@@ -139,6 +87,71 @@ impl Past {
             continuity: Some(continuity),
             fork,
         }));
+    }
+
+    /// Passes on the known pairs, and adds a pair for the first backup of a declared copy.
+    fn note_copies(&self, new: &mut Backup, surveyed: &Surveyed) {
+        let previous = &self.previous.backup;
+        let mut pairs = self.copies.clone().unwrap_or_default();
+        new.copy_reason = self.copy_reason;
+        // A copy that is refreshed in its place, under a name of its own, is an ordinary restore.
+        let is_in_place = new.members().is_some() && new.members() == previous.members();
+        if self.is_first_of_cluster
+            && !is_in_place
+            && surveyed.last_raise.is_some_and(is_revision_of_copy)
+        {
+            pairs.push(CopyPair { is_declared: true, ..CopyPair::between(previous, new) });
+            new.copy_reason = Some(CopyReason::Declared);
+        }
+        for old in previous.copy_pairs() {
+            if pairs.iter().all(|pair| (pair.original, pair.copy) != (old.original, old.copy)) {
+                pairs.push(*old);
+            }
+        }
+        pairs.truncate(MOST_PAIRS);
+        if !pairs.is_empty() || self.copies.is_some() {
+            new.copies = Some(
+                pairs.into_iter().map(|pair| CopyPair { is_derived: false, ..pair }).collect(),
+            );
+        }
+    }
+
+    const fn is_new_copy(&self, new: &Backup) -> bool {
+        self.is_first_of_cluster && new.is_of_copy()
+    }
+
+    /// Returns [`Cause::Restore`] if a restore lies before the new backup, and [`Cause::Unproved`] if
+    /// the restored data may be those of a stranger.
+    fn restore_since(
+        &self,
+        new: &Backup,
+        surveyed: &Surveyed,
+        continuity: Continuity,
+    ) -> Option<Cause> {
+        if self.is_new_copy(new) {
+            return Some(Cause::Restore);
+        }
+        let previous = &self.previous.backup;
+        let last_good = self.good.as_ref().unwrap_or(&self.previous);
+        let good = &last_good.backup;
+        let known = last_good.loss().revision.max(previous.open_loss().map_or(0, |it| it.revision));
+        // Version 0.1.4 has marked the backups after a restore with `etcdutl` as a loss.
+        let has_new_raise = surveyed.last_raise.is_some_and(|raise| {
+            let is_higher =
+                raise > known && (raise > self.previous.loss().revision || continuity.is_yes());
+            // Our own restores exceed all known revisions, but `etcdutl` adds a number to its snapshot.
+            is_higher || self.is_first_of_cluster && raise < FIRST_REVISION_BY_TIME
+        });
+        let has_raised_numbers = new.is_restored_since(previous) && new.is_restored_since(good);
+        let recorded = self.restore.as_ref().or_else(|| Some(&self.restored.as_ref()?.0));
+        let is_expected = recorded.is_some_and(|run| new.revision >= run.revision())
+            || !new.is_elsewhere_than(good.members());
+        if has_new_raise && (is_expected || !good.is_unrelated_to(&surveyed.sample))
+            || has_raised_numbers && is_expected
+        {
+            return Some(Cause::Restore);
+        }
+        has_new_raise.then_some(Cause::Unproved).filter(|_| !continuity.is_yes())
     }
 
     /// Until a restored cluster has a backup, its last good data are those of the restore.
@@ -182,13 +195,14 @@ impl Past {
         let previous = &self.previous.backup;
         let is_sampled = previous.sample().is_some();
         let was_empty = previous.keys == 0 && self.previous.end.is_none();
-        let has_restored_keys = self.restore.is_some()
-            && self.restored.as_ref().is_some_and(|(_, source)| source.keys > 0);
+        let is_restored = self.expected_restore(new).is_some();
+        let has_restored_keys =
+            is_restored && self.restored.as_ref().is_some_and(|(_, source)| source.keys > 0);
         match surveyed.continues(PREVIOUS) {
             _ if new.is_reborn_since(previous) || by_hash == Continuity::No => Continuity::No,
             _ if !is_sampled && new.has_older_compaction(previous) => Continuity::No,
             // etcd has neither the restored data nor those from before the restore.
-            Continuity::Unknown if self.restore.is_some() => Continuity::No,
+            Continuity::Unknown if is_restored => Continuity::No,
             // Any etcd continues an empty one.
             _ if was_empty && has_restored_keys => Continuity::No,
             Continuity::Unknown if was_empty || !is_sampled && previous.born.is_some() => {

@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde::{Deserialize, Serialize};
 
+use super::copies::evidence_of_pairs;
 use crate::backup::Backup;
 use crate::backup::formats::ancestry::{Cause, Continuity};
 
@@ -26,6 +27,7 @@ const DAY: i64 = 24 * HOUR;
 /// because a clock was wrong.
 ///
 /// The newest backup with an attachment is kept, too. Imported backups are kept, and do not count.
+/// The rules apply to each [copy](Backup::is_of_copy) separately.
 #[non_exhaustive]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -53,8 +55,22 @@ impl Retention {
     /// Returns the backups of one cluster that no rule keeps.
     #[must_use]
     pub fn expired<'a>(&self, backups: &'a [Backup], now: Timestamp) -> Vec<&'a Backup> {
+        let mut clusters = BTreeMap::<_, Vec<_>>::new();
+        for backup in backups {
+            let copy = backup.is_of_copy().then_some(backup.cluster_id);
+            clusters.entry(copy).or_default().push(backup);
+        }
+        let evidence = evidence_of_pairs(backups);
+        let mut expired: Vec<_> =
+            clusters.values().flat_map(|own| self.expired_of_one(own, now)).collect();
+        expired.retain(|backup| evidence.iter().all(|times| !times.contains(&backup.time)));
+        expired
+    }
+
+    fn expired_of_one<'a>(&self, backups: &[&'a Backup], now: Timestamp) -> Vec<&'a Backup> {
         let mut newest_first: Vec<_> = backups
             .iter()
+            .copied()
             .filter(|backup| !backup.is_from_future(now) && backup.imported.is_none())
             .collect();
         newest_first.sort_by_key(|backup| Reverse(backup.time));
@@ -169,6 +185,8 @@ pub(in crate::backup) mod tests {
             loss: None,
             mass_deletion: None,
             ancestry: None,
+            copies: None,
+            copy_reason: None,
             source: None,
             encoded: None,
             attachment: None,

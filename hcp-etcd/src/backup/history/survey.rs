@@ -23,6 +23,7 @@ pub(in crate::backup) struct Survey {
     compacted: u64,
     revision: u64,
     last_write: u64,
+    last_raise: Option<u64>,
     keyspace: Keyspace,
     census: Census,
     /// The first revision of the census.
@@ -36,6 +37,8 @@ pub(in crate::backup) struct Surveyed {
     pub(in crate::backup) sample: Sample,
     /// The revision of the last write. The revision that a restore adds does not count.
     pub(in crate::backup) last_write: u64,
+    /// The revision to which the last restore has raised the database. That row outlasts compactions.
+    pub(super) last_raise: Option<u64>,
     pub(super) before_deletion: Option<KeyCount>,
     /// The state before the series of deletions with which the database ends.
     pub(super) series: Option<KeyCount>,
@@ -85,6 +88,7 @@ impl Survey {
             compacted,
             revision: compacted.max(EMPTY),
             last_write: EMPTY,
+            last_raise: None,
             keyspace: Keyspace::default(),
             census: Census::default(),
             counted_from: since,
@@ -100,6 +104,7 @@ impl Survey {
         }
         // A restore raises the revision with an empty row.
         if row.content.is_empty() {
+            self.last_raise = Some(row.revision);
             return;
         }
         self.last_write = row.revision;
@@ -120,6 +125,7 @@ impl Survey {
         Surveyed {
             sample: self.keyspace.sample(self.revision),
             last_write: self.last_write,
+            last_raise: self.last_raise,
             before_deletion: self.census.before_deletion,
             series: self.census.series,
             last_deletion: self.census.last_deletion,

@@ -3,9 +3,9 @@
 use super::coverage::{Coverage, EMPTY};
 use super::head::Aim;
 use super::survey::{Reference, Surveyed};
-use crate::backup::Backup;
 use crate::backup::formats::ancestry::Continuity;
 use crate::backup::formats::sample::Sample;
+use crate::backup::{Backup, Divergence};
 use crate::snapshot::restore::BUMP;
 
 /// The indexes of the references.
@@ -22,7 +22,7 @@ pub(in crate::backup) enum Standing {
     /// The database has a higher revision, and no evidence says more.
     Unknown,
     /// The later writes follow a loss, a mass deletion, or a restore that the choice goes back behind.
-    OtherBranch,
+    OtherBranch(Divergence),
 }
 
 impl Coverage {
@@ -51,15 +51,19 @@ impl Coverage {
             .and_then(|run| self.source_of(run))
             .is_some_and(|source| source.revision < chosen.revision);
         let is_deleted = database.before_deletion(Some(chosen)).is_some();
-        if aim.last_good && is_deleted || aim.revokes && has_other_source {
-            return Standing::OtherBranch;
+        if aim.last_good && is_deleted {
+            return Standing::OtherBranch(Divergence::MassDeletion);
+        } else if aim.revokes && has_other_source {
+            return Standing::OtherBranch(Divergence::Restore);
         }
         match database.continues(CHOSEN) {
             _ if database.is_from_before_loss(CHOSEN, LOST) => Standing::Survivor,
             // The store may not know the restore, whose branch is the newest then.
             _ if (is_restored || restore.is_some()) && !aim.revokes => Standing::Unknown,
             Continuity::Unknown if self.after_loss().is_none() => Standing::Unknown,
-            _ => Standing::OtherBranch,
+            _ if is_restored || restore.is_some() => Standing::OtherBranch(Divergence::Restore),
+            _ if database.continues(LOST).is_yes() => Standing::OtherBranch(Divergence::Loss),
+            verdict => Standing::OtherBranch(divergence_of(verdict)),
         }
     }
 
@@ -100,7 +104,14 @@ pub(in crate::backup) fn standing_of_older(database: &Surveyed, chosen: &Surveye
     if database.sample.revision <= EMPTY || chosen.has_last_write_of(0) {
         Standing::Behind
     } else {
-        Standing::OtherBranch
+        Standing::OtherBranch(divergence_of(chosen.continues(0)))
+    }
+}
+
+const fn divergence_of(verdict: Continuity) -> Divergence {
+    match verdict {
+        Continuity::No => Divergence::Loss,
+        Continuity::Yes(_) | Continuity::Unknown => Divergence::Unproved,
     }
 }
 

@@ -14,7 +14,20 @@ impl Coverage {
     ) -> Vec<DataWarning> {
         let mut warnings = Vec::from_iter(self.later_data(chosen));
         warnings.extend(self.unproved(chosen));
+        if self.backup(chosen.id()).is_some_and(Backup::is_of_copy) {
+            warnings.push(DataWarning::OfCopy);
+        }
         let Some(aim) = aim else { return warnings };
+        warnings.extend(self.living_copies());
+        if let Some(head) = self.before_loss()
+            && head.revision > chosen.revision
+            && self.restores.first().is_none_or(|run| run.precedes(head.backup))
+        {
+            warnings.push(DataWarning::BeforeDeletion {
+                backup: head.backup.id().to_owned(),
+                time: head.stretch.as_ref().map(|_| head.time()),
+            });
+        }
         let newest = self.in_order().first().copied();
         let good_revision = newest.filter(|_| aim.last_good).and_then(|newest| {
             let of_loss = newest.open_loss().map(|loss| loss.revision);
@@ -92,7 +105,10 @@ impl Coverage {
                 && (*revision > chosen.revision.max(EMPTY)
                     || is_other_branch && base.time > chosen.time)
         });
-        let (time, revision) = later.map(|(time, revision, _)| (time, revision)).max()?;
-        Some(DataWarning::LaterData { time, revision })
+        // Good writes that the chosen data lack matter more than the writes of an emptied etcd.
+        let is_after_loss = |base: &Backup| base.open_loss().is_some() && base.loss != chosen.loss;
+        let (time, revision, base) =
+            later.max_by_key(|(time, revision, base)| (!is_after_loss(base), *time, *revision))?;
+        Some(DataWarning::LaterData { time, revision, is_after_loss: is_after_loss(base) })
     }
 }

@@ -14,6 +14,8 @@ pub(super) struct Database {
     pub(super) cluster_id: u64,
     pub(super) revision: u64,
     pub(super) compacted: u64,
+    /// The revision of the empty row that the last restore has left.
+    raised: Option<u64>,
     pub(super) members: Vec<Host>,
     pub(super) users: BTreeSet<usize>,
     rows: Vec<Rc<Write>>,
@@ -36,6 +38,12 @@ impl Database {
     pub(super) fn empty(hosts: &[Host]) -> Self {
         let cluster_id = hosts.iter().map(|host| 1_u64 << host).sum();
         Self { cluster_id, revision: 1, members: hosts.to_vec(), ..Self::default() }
+    }
+
+    /// Returns the data of a new cluster with these keys.
+    pub(super) fn restored(mut self, hosts: &[Host], cluster_id: u64, revision: u64) -> Self {
+        self.compact(revision);
+        Self { cluster_id, revision, raised: Some(revision), members: hosts.to_vec(), ..self }
     }
 
     pub(super) fn change(&mut self, change: &Change) {
@@ -115,9 +123,17 @@ impl Database {
 
     pub(super) fn survey(&self, references: Vec<Reference>) -> Surveyed {
         let mut survey = Survey::new(self.compacted, references);
+        let mut raised = self.raised;
+        let raise = |revision| Row { revision, is_deletion: false, content: &[] };
         for write in &self.rows {
+            if let Some(revision) = raised.take_if(|revision| *revision < write.revision) {
+                survey.add(raise(revision));
+            }
             let is_deletion = write.change.is_deletion;
             survey.add(Row { revision: write.revision, is_deletion, content: &write.change.row });
+        }
+        if let Some(revision) = raised {
+            survey.add(raise(revision));
         }
         survey.finish()
     }

@@ -11,7 +11,10 @@ use crate::backup::history::head::Aim;
 use crate::backup::history::survey::Reference;
 use crate::backup::history::survivor::{Standing, before_raise, standing_of_older};
 use crate::backup::tasks::restore::joining::{Facts, RestoredData};
-use crate::backup::{BackupError, DataChoice, DataWarning, Moment, RestoreRequest};
+use crate::backup::{
+    BackupError, DataChoice, DataWarning, Divergence, EarlierDeletion, Moment, RestoreRefusal,
+    RestoreRequest,
+};
 use crate::topology::{EtcdUrl, MemberName};
 
 /// The percentages of the work after which a restore has stored its record, and has replaced the data.
@@ -37,8 +40,16 @@ impl SimulatedWorld {
                 ));
             }
         };
-        let request = request_of(flags);
+        let mut request = request_of(flags);
         let coverage = self.store.coverage();
+        // Only a rehearsal restores while the old members run.
+        request.is_copy = flags.is_copy || !self.running.is_empty();
+        if request.is_copy {
+            let source = self.source(&coverage, &request, None, RestoredData::Absent)?;
+            let run = self.new_run(&request, flags, &source);
+            self.disks.insert(host, restored_disk(source.database, &run, true));
+            return Ok(format!("data: {}", source.backup));
+        }
         let held = self.held_by(host);
         let joined = self.joined_run(host, &request, flags)?;
         let source = self.source(&coverage, &request, joined.as_ref(), held)?;
@@ -52,11 +63,11 @@ impl SimulatedWorld {
             let warnings = self.review(host, &coverage, &request, &source)?;
             lines.extend(warnings.iter().map(|warning| format!("warning: {warning}")));
             if progress >= REPLACED {
-                self.disks.insert(host, restored_disk(source.database, &run));
+                self.disks.insert(host, restored_disk(source.database, &run, false));
             }
         }
         if progress >= RECORDED && joined.is_none() {
-            self.store.restores.push(SharedRun { run, done: Vec::new() });
+            self.store.restores.push(SharedRun::new(run, Vec::new(), Vec::new()));
         }
         lines.extend((mode == Mode::Run).then(|| self.report_restored(host)));
         Ok(lines.join("\n"))
@@ -113,17 +124,17 @@ impl SimulatedWorld {
             (Some(Run { backup: id, .. }), _) | (None, DataChoice::Backup(id)) => {
                 Ok(self.store.open(coverage.backup(id).ok_or("the backup is gone")?))
             }
-            (None, DataChoice::At(_)) => {
-                let aim = request.aim(held).ok_or("no simulated hint names a revision")?;
-                self.store.choose(coverage, aim).map_err(|error| match error {
-                    BackupError::DataLost(ref loss) => {
-                        format!(
-                            "{error}\nhint: --at last-good\nhint: backup accept\nhint: --backup {}",
-                            loss.last_good
-                        )
-                    }
-                    _ => error.to_string(),
-                })
+            (None, DataChoice::At(moment)) => {
+                if let Some(aim) = request.aim(held) {
+                    return self.store.choose(coverage, aim).map_err(|error| with_hints(&error));
+                }
+                let stretch = coverage.find(*moment).map_err(|error| error.to_string())?;
+                let revision = match moment {
+                    Moment::Revision(revision) => *revision,
+                    // A hint names only the end of a recording.
+                    _ => stretch.span.last_revision,
+                };
+                Ok(self.store.fold(coverage, stretch.chain, revision))
             }
         }
     }
@@ -139,7 +150,9 @@ impl SimulatedWorld {
             recipe: source.recipe.clone(),
             sha256: source.backup.sha256,
             members: hosts.iter().copied().map(member).collect(),
+            above: None,
         }
+        .exceeding(self.store.coverage().highest_revision().max(source.database.revision))
     }
 
     /// Follows `Review`.
@@ -173,7 +186,7 @@ impl SimulatedWorld {
                         "newer import\nhint: --backup {holder} --anew\nhint: --ignore-survivor"
                     ));
                 }
-                _ => warnings.push(DataWarning::OtherData { holder, revision: import.revision }),
+                found => warnings.push(other_data(holder, import.revision, found)),
             }
         }
         let holder = format!("m{host}");
@@ -189,16 +202,16 @@ impl SimulatedWorld {
                     {
                         return Err(survivor_refusal(found, &warnings));
                     }
-                    _ => warnings
-                        .push(DataWarning::OtherData { holder, revision: database.revision }),
+                    found => warnings.push(other_data(holder, database.revision, Some(found))),
                 }
             }
             Some(Some(database)) => {
                 let older = database.survey(Vec::new());
                 let chosen =
                     source.database.survey(vec![Reference::of_sample(older.sample.clone())]);
-                if standing_of_older(&older, &chosen) != Standing::Behind {
-                    warnings.push(DataWarning::OtherData { holder, revision: database.revision });
+                let found = standing_of_older(&older, &chosen);
+                if found != Standing::Behind {
+                    warnings.push(other_data(holder, database.revision, Some(found)));
                 }
             }
             None => {}
@@ -220,6 +233,36 @@ impl SimulatedWorld {
     }
 }
 
+const fn other_data(holder: String, revision: u64, standing: Option<Standing>) -> DataWarning {
+    let cause = match standing {
+        Some(Standing::OtherBranch(cause)) => cause,
+        _ => Divergence::Unproved,
+    };
+    DataWarning::OtherData { holder, revision, cause }
+}
+
+fn with_hints(error: &BackupError) -> String {
+    let hints = match error {
+        BackupError::DataLost(loss) => match loss.earlier_deletion.as_deref() {
+            None => {
+                format!("--at last-good\nhint: backup accept\nhint: --backup {}", loss.last_good)
+            }
+            Some(EarlierDeletion { backup, moment, .. }) => format!(
+                "{}\nhint: before the mass deletion, --at last-good\nhint: backup accept",
+                moment.map_or_else(|| format!("--backup {backup}"), |it| format!("--at {it}"))
+            ),
+        },
+        BackupError::Refused(refusal) => match &**refusal {
+            RestoreRefusal::TwoBranches { original, .. } => {
+                format!("if the original is the production, --backup {original}")
+            }
+            _ => return error.to_string(),
+        },
+        _ => return error.to_string(),
+    };
+    format!("{error}\nhint: {hints}")
+}
+
 fn survivor_refusal(standing: Standing, warnings: &[DataWarning]) -> String {
     let mut text = format!("{standing:?}\nhint: --save-survivor\nhint: --ignore-survivor");
 
@@ -234,21 +277,20 @@ fn request_of(flags: &Restore) -> RestoreRequest {
         Choice::Latest => DataChoice::At(Moment::Latest),
         Choice::LastGood => DataChoice::At(Moment::LastGood),
         Choice::Revision(revision) => DataChoice::At(Moment::Revision(*revision)),
+        Choice::Time(time) => DataChoice::At(Moment::Time(*time)),
         Choice::Backup(id) => DataChoice::Backup(id.clone()),
     };
     let Restore { anew, ignore_survivor, .. } = *flags;
     RestoreRequest { data, anew, ignore_survivor, ..RestoreRequest::new("main") }
 }
 
-fn restored_disk(mut database: Database, run: &Run) -> Disk {
-    database.revision = run.revision();
-    database.cluster_id = run.revision();
-    database.members = hosts_of(run);
-    database.compact(run.revision());
+fn restored_disk(database: Database, run: &Run, is_copy: bool) -> Disk {
+    let revision = run.first_revision(database.revision, is_copy);
+    let database = database.restored(&hosts_of(run), revision, revision);
     Disk { database: Some(database), restored: Some(run.began), has_served: false }
 }
 
-fn member(host: Host) -> (MemberName, EtcdUrl) {
+pub(super) fn member(host: Host) -> (MemberName, EtcdUrl) {
     (format!("m{host}").parse().unwrap(), format!("http://host-{host}:2380").parse().unwrap())
 }
 

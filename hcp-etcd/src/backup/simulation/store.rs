@@ -4,20 +4,25 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use hcp_testkit::days::{Inventory, StoredBackup, StoredSegment};
+use hcp_testkit::days::{Inventory, SPARE_HOST, StoredBackup, StoredSegment};
 use jiff::Timestamp;
 
 use super::database::{Database, Write};
+use super::restore::member;
 use crate::ClusterId;
 use crate::backup::formats::ancestry::Continuity;
 use crate::backup::formats::chain::{Chain, ChainId, SegmentFile};
+use crate::backup::formats::copies::ChosenClusters;
 use crate::backup::formats::loss::Acceptance;
+use crate::backup::formats::manifest::Source;
 use crate::backup::formats::run::SharedRun;
+use crate::backup::formats::settings::{Settings, members_checksum};
 use crate::backup::formats::trail::Mark;
 use crate::backup::history::census::may_be_mass_deletion;
 use crate::backup::history::coverage::{Coverage, to_merge};
 use crate::backup::history::head::{Aim, Head};
-use crate::backup::history::placement::{Past, place_first};
+use crate::backup::history::past::{EtcdIdentity, Past};
+use crate::backup::history::placement::place_first;
 use crate::backup::history::retention::tests::backup;
 use crate::backup::history::survey::Reference;
 use crate::backup::{Backup, BackupError, FoldRecipe, Imported, ImportedKind, Retention};
@@ -28,6 +33,7 @@ pub(super) struct Store {
     backups: Vec<Snapshot>,
     pub(super) segments: Vec<Segment>,
     pub(super) acceptance: Option<Acceptance>,
+    pub(super) chosen: ChosenClusters,
     /// The oldest first.
     pub(super) restores: Vec<SharedRun>,
 }
@@ -48,11 +54,15 @@ pub(super) struct Segment {
 }
 
 impl Store {
-    fn listing(&self) -> Vec<Backup> {
+    pub(super) fn listing(&self) -> Vec<Backup> {
         let mut backups: Vec<_> = self.backups.iter().rev().map(|it| it.backup.clone()).collect();
         backups.sort_by_key(|backup| Reverse(backup.time));
-        Coverage { acceptance: self.acceptance, ..Coverage::default() }
-            .mark(&mut backups, |_| false);
+        Coverage {
+            acceptance: self.acceptance,
+            chosen: self.chosen.clone(),
+            ..Coverage::default()
+        }
+        .mark(&mut backups, |_| false);
         backups
     }
 
@@ -65,6 +75,7 @@ impl Store {
         let coverage = Coverage {
             chains: files.into_iter().map(|(id, files)| Chain::new(id.clone(), files)).collect(),
             acceptance: self.acceptance,
+            chosen: self.chosen.clone(),
             restores: finished.map(|shared| shared.run.clone()).collect(),
             ..Coverage::default()
         };
@@ -72,7 +83,9 @@ impl Store {
     }
 
     pub(super) fn newest_taken(&self) -> Option<&Snapshot> {
-        self.backups.iter().rfind(|it| it.backup.imported.is_none())
+        let listing = self.listing();
+        let newest = listing.iter().find(|backup| backup.imported.is_none())?;
+        self.backups.iter().find(|it| it.backup.file == newest.file)
     }
 
     pub(super) fn has_open_loss(&self) -> bool {
@@ -86,14 +99,24 @@ impl Store {
     pub(super) fn take(&mut self, database: &Database, now: Timestamp) -> Backup {
         let mut new = manifest(database, now);
         let coverage = self.coverage();
-        if let Some(previous) = coverage.in_order().first() {
-            let mut past = Past::new(&coverage, previous);
-            for tip in past.good.iter_mut().chain([&mut past.previous]) {
+        let mut past = Past::new(&coverage, &|_| true);
+        if past.as_ref().is_some_and(|past| past.previous.backup.cluster_id != new.cluster_id) {
+            let etcd = EtcdIdentity { cluster_id: new.cluster_id, members: new.members() };
+            past = Past::of_other_cluster(&coverage, &|_| true, etcd);
+        }
+        if let Some(mut past) = past {
+            for tip in past.tips() {
                 if let Some((chain, file)) = &tip.end {
                     tip.marks.clone_from(&self.segment(chain, *file).marks);
                 }
             }
-            past.place(&mut new, database.survey(past.references()), Continuity::Unknown);
+            let surveyed = database.survey(past.references());
+            match past.fallback_for(&surveyed) {
+                Some(past) => {
+                    past.place(&mut new, database.survey(past.references()), Continuity::Unknown);
+                }
+                None => past.place(&mut new, surveyed, Continuity::Unknown),
+            }
         } else {
             place_first(&mut new, database.survey(Vec::new()));
         }
@@ -112,7 +135,7 @@ impl Store {
 
     fn put(&mut self, backup: Backup, database: &Database) -> Backup {
         self.backups.push(Snapshot {
-            backup: backup.clone(),
+            backup: Backup { copy_reason: None, ..backup.clone() },
             database: database.clone(),
             recipe: None,
         });
@@ -126,7 +149,7 @@ impl Store {
         let needed = coverage.needed_backups();
         let expired = retention.expired(&listing, now).into_iter().map(Backup::id);
         let expired: Vec<_> =
-            expired.filter(|id| !needed.contains(id)).map(str::to_owned).collect();
+            expired.filter(|id| !needed.contains(*id)).map(str::to_owned).collect();
         self.backups.retain(|it| expired.iter().all(|id| id != it.backup.id()));
         expired
     }
@@ -202,13 +225,14 @@ impl Store {
     }
 
     /// The simulated store has no bytes, so only the real world can find plain data.
-    pub(super) fn inventory(&self) -> Inventory {
-        let backups = self.backups.iter().map(|Snapshot { backup, .. }| StoredBackup {
+    pub(super) fn inventory(&self, voters: &[hcp_testkit::days::Host]) -> Inventory {
+        let backups = self.backups.iter().map(|Snapshot { backup, database, .. }| StoredBackup {
             id: backup.id().to_owned(),
             time: backup.imported.is_none().then_some(backup.time),
             revision: backup.revision,
             users: None,
-            has_present_voters: false,
+            has_present_voters: database.members == voters,
+            is_of_spare_host: database.members == [SPARE_HOST] && backup.imported.is_none(),
         });
         let segments = self.segments.iter().map(|Segment { file, .. }| StoredSegment {
             time: file.until,
@@ -220,7 +244,10 @@ impl Store {
 }
 
 fn manifest(database: &Database, now: Timestamp) -> Backup {
+    let members = Some(members_checksum(database.members.iter().copied().map(member)));
+    let settings = Some(Settings { members, ..Settings::default() });
     Backup {
+        source: Some(Box::new(Source { settings, ..Source::default() })),
         cluster: "main".to_owned(),
         time: now,
         born: database.born(),

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use hcp_testkit::days::{
-    Answer, Change, Command, Contents, DiskAction, Host, Inventory, Pause, Readiness, Settings,
-    World, WorldResult,
+    Answer, Change, Command, Contents, CopyAction, DiskAction, Host, Inventory, Pause, Readiness,
+    SPARE_HOST, Settings, World, WorldResult,
 };
 use jiff::{SignedDuration, Timestamp};
 
@@ -26,7 +26,9 @@ pub(super) struct SimulatedWorld {
     copies: BTreeMap<Host, Disk>,
     /// The data of all running members.
     etcd: Database,
-    running: BTreeSet<Host>,
+    pub(super) running: BTreeSet<Host>,
+    /// The data of the etcd on the spare host, while it runs.
+    spare: Option<Database>,
     protector: Option<Protector>,
     retention: Retention,
 }
@@ -50,6 +52,7 @@ impl SimulatedWorld {
             copies: BTreeMap::new(),
             etcd: Database::default(),
             running: BTreeSet::new(),
+            spare: None,
             protector: None,
             retention: Retention { last, hourly: 0, daily, weekly: 0, monthly: 0 },
         }
@@ -87,6 +90,29 @@ impl SimulatedWorld {
                 Ok("accepted".to_owned())
             }
             Command::Restore(host, mode, flags) => self.restore(*host, *mode, flags),
+            Command::TakeCopy => Ok(self
+                .store
+                .take(self.spare.as_ref().ok_or("no copy runs")?, self.now)
+                .to_string()),
+            Command::AcceptBranch(id) => {
+                let cluster = self.store.coverage().backup(id).ok_or("no such backup")?.cluster_id;
+                self.store.chosen = self.store.coverage().choosing(cluster);
+                Ok("accepted".to_owned())
+            }
+            // The rest needs files and processes, so only the real world tests it.
+            Command::RestoreOnWrongHost(..) => Err("the data are of another member".to_owned()),
+            Command::Status => {
+                let stopped = self.etcd.members.iter().filter(|it| !self.running.contains(it));
+                let lines: Vec<_> = stopped
+                    .map(|host| format!("next: --endpoints any --member m{host} "))
+                    .collect();
+                Ok(lines.join("\n"))
+            }
+            Command::Replace(flags) => {
+                self.disks.insert(flags.host, Disk { has_served: true, ..Disk::default() });
+                self.running.insert(flags.host);
+                Ok("healthy".to_owned())
+            }
         }
     }
 }
@@ -137,6 +163,9 @@ impl World for SimulatedWorld {
     }
 
     fn read(&mut self, host: Host) -> WorldResult<Contents> {
+        if let Some(spare) = self.spare.as_ref().filter(|_| host == SPARE_HOST) {
+            return Ok(spare.contents());
+        }
         self.running.get(&host).ok_or("the members form no cluster")?;
         Ok(self.etcd.contents())
     }
@@ -156,12 +185,47 @@ impl World for SimulatedWorld {
 
     fn disk(&mut self, host: Host, action: DiskAction) -> WorldResult {
         match action {
-            DiskAction::Wipe => drop(self.disks.remove(&host)),
+            DiskAction::Wipe | DiskAction::Move => drop(self.disks.remove(&host)),
             DiskAction::Corrupt => self.disks.entry(host).or_default().database = None,
             DiskAction::Copy => drop(self.copies.insert(host, self.disks[&host].clone())),
             DiskAction::PutBack => drop(self.disks.insert(host, self.copies[&host].clone())),
         }
         Ok(())
+    }
+
+    fn copy(&mut self, action: CopyAction) -> WorldResult {
+        match action {
+            CopyAction::Start => self.spare.clone_from(&self.disks[&SPARE_HOST].database),
+            CopyAction::Put(key, value) => {
+                self.spare
+                    .as_mut()
+                    .ok_or("no copy runs")?
+                    .change(&Change::Put(key..key + 1, value));
+            }
+            CopyAction::Stop => {
+                if let Some(database) = self.spare.take() {
+                    self.disks.entry(SPARE_HOST).or_default().database = Some(database);
+                }
+            }
+        }
+        self.pass(ACTION);
+        Ok(())
+    }
+
+    fn restore_by_hand(&mut self, hosts: &[Host], backup: &str) -> WorldResult {
+        let coverage = self.store.coverage();
+        let old = self.store.open(coverage.backup(backup).ok_or("no such backup")?).database;
+        let revision = old.revision + 1_000_000_000;
+        let database = Some(old.restored(hosts, Database::empty(hosts).cluster_id, revision));
+        for host in hosts {
+            self.disks.insert(*host, Disk { database: database.clone(), ..Disk::default() });
+        }
+        self.now += ACTION;
+        Ok(())
+    }
+
+    fn has_unstarted_voter(&mut self) -> WorldResult<bool> {
+        Ok(false)
     }
 
     fn protect(&mut self, is_on: bool) -> WorldResult {
@@ -180,6 +244,6 @@ impl World for SimulatedWorld {
     }
 
     fn inventory(&mut self) -> WorldResult<Inventory> {
-        Ok(self.store.inventory())
+        Ok(self.store.inventory(&self.etcd.members))
     }
 }

@@ -2,7 +2,7 @@
 
 use std::fs::{self, DirBuilder, Metadata, Permissions};
 use std::io;
-use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt, chown};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt, chown, lchown};
 use std::path::Path as FilePath;
 use std::time::Duration;
 
@@ -32,11 +32,16 @@ impl BackupStore {
         created.and_then(|()| close(&own)).map_err(unusable_file(&own))
     }
 
-    /// Lets the group of a shared directory read a new file, whatever the umask is.
+    /// Lets the owner of the directory, and the group of a shared directory, read a new file, whatever the umask is.
     pub(super) fn share(&self, file: &Path) {
         let Some(Ok(file)) = self.local.as_ref().map(|local| local.path_to_filesystem(file)) else {
             return;
         };
+        let owner = |path: &FilePath| fs::metadata(path).map(|found| found.uid());
+        if let (Some(Ok(user @ 1..)), Ok(0)) = (file.parent().map(owner), owner(&file)) {
+            // The owner of the directory must not be able to redirect this through a link.
+            let _ = lchown(&file, Some(user), None);
+        }
         let mode = |path: &FilePath| fs::metadata(path).map(|found| found.mode());
         if let (Some(Ok(directory)), Ok(own)) = (file.parent().map(mode), mode(&file))
             && directory & !own & GROUP_READS != 0
@@ -76,6 +81,11 @@ fn create(directory: &FilePath) -> io::Result<()> {
     }
     make_private(directory)?;
     let parent = fs::metadata(directory.parent().unwrap_or(directory))?;
+    // Otherwise, root's first backup would lock out the service that owns the store.
+    if fs::metadata(directory)?.uid() == 0 && parent.uid() != 0 {
+        // Some file systems have no owners.
+        let _ = lchown(directory, Some(parent.uid()), Some(parent.gid()));
+    }
     let shared = shared_bits(&parent);
     // Only a member can give a directory to the group.
     if shared != 0 && chown(directory, None, Some(parent.gid())).is_ok() {

@@ -215,6 +215,8 @@ fn examine(
         loss: None,
         mass_deletion: None,
         ancestry: None,
+        copies: None,
+        copy_reason: None,
         source: None,
         encoded: None,
         attachment: None,

@@ -11,7 +11,7 @@ use object_store::path::Path;
 use tracing::warn;
 
 use crate::backup::formats::loss::Acceptance;
-use crate::backup::formats::manifest::{StoredFile, directory, id_of, stem_of};
+use crate::backup::formats::manifest::{StoredFile, directory, id_of, is_snapshot, stem_of};
 use crate::backup::history::coverage::Coverage;
 use crate::backup::{Backup, BackupError, Flaw, Flawed, Listing};
 use crate::clock::{Clock, SystemClock};
@@ -115,6 +115,7 @@ impl BackupStore {
         let is_enough = found.unread == 0
             || found.backups.iter().any(|backup| {
                 backup.imported.is_none()
+                    && !backup.is_of_copy()
                     && backup.may_be_of(openshift_id)
                     && !backup.is_from_future(SystemClock.now())
             });
@@ -238,7 +239,8 @@ impl BackupStore {
         });
         let acceptance = self.acceptance(cluster, &files).await;
         let steps = self.clock_steps(&files).await;
-        Coverage { steps, acceptance, ..Coverage::default() }
+        let chosen = self.chosen_clusters(cluster, &files).await;
+        Coverage { steps, acceptance, chosen, ..Coverage::default() }
             .mark(&mut backups, |backup| backup.is_from_future(now));
         flawed.extend(lost_manifest(cluster, &files, now));
         flawed.sort_by(|a, b| b.manifest.cmp(&a.manifest));
@@ -264,8 +266,7 @@ fn manifests(files: &[ObjectMeta]) -> impl Iterator<Item = &Path> {
 /// Older snapshots without a manifest are not reported, because `prune` deletes the manifest first.
 fn lost_manifest(cluster: &str, files: &[ObjectMeta], now: Timestamp) -> Option<Flawed> {
     let is_old_snapshot = |file: &&ObjectMeta| {
-        file.location.filename().is_some_and(|name| name.contains(".db"))
-            && after(written_at(file), READING_BACK) < now
+        is_snapshot(&file.location) && after(written_at(file), READING_BACK) < now
     };
     let newest =
         files.iter().filter(is_old_snapshot).filter_map(|it| stem_of(&it.location)).max()?;

@@ -1,11 +1,13 @@
-//! Keeps the decision to accept a loss.
+//! Keeps the decisions to accept a loss, and to accept one of two living branches.
 
 use object_store::ObjectMeta;
 use object_store::path::Path;
+use serde::de::DeserializeOwned;
 use tracing::warn;
 
 use super::BackupStore;
 use super::objects::entry_of;
+use crate::backup::formats::copies::ChosenClusters;
 use crate::backup::formats::loss::Acceptance;
 use crate::backup::formats::manifest::directory;
 use crate::backup::formats::step::{self, ClockStep};
@@ -27,17 +29,43 @@ impl BackupStore {
         self.put_record(&acceptance_path(cluster), &acceptance).await
     }
 
+    /// Declares that the etcd of this backup is the production, if two clusters are backed up under
+    /// its name. The other cluster then counts as [the copy](Backup::is_of_copy). No backup is deleted.
+    ///
+    /// # Errors
+    /// [`BackupError`] if the store fails, or needs a signing key.
+    pub async fn accept_branch(&self, backup: &Backup) -> Result<(), BackupError> {
+        self.signatures.check_writable()?;
+        let cluster = &backup.cluster;
+        let chosen = Box::pin(self.coverage(cluster)).await?.choosing(backup.cluster_id);
+        self.put_record(&branch_path(cluster), &chosen).await
+    }
+
+    /// A record that cannot be read chooses nothing.
+    pub(super) async fn chosen_clusters(
+        &self,
+        cluster: &str,
+        files: &[ObjectMeta],
+    ) -> ChosenClusters {
+        self.decision(&branch_path(cluster), files).await.unwrap_or_default()
+    }
+
     /// Returns the last acceptance. One that cannot be read accepts nothing.
     pub(super) async fn acceptance(
         &self,
         cluster: &str,
         files: &[ObjectMeta],
     ) -> Option<Acceptance> {
-        let path = acceptance_path(cluster);
-        entry_of(&path, files)?;
-        let read = self.record(&path, files).await;
-        read.inspect_err(|error| warn!(%error, "this record of an accepted data loss is unusable, and is ignored"))
-            .ok()?
+        self.decision(&acceptance_path(cluster), files).await
+    }
+
+    async fn decision<T: DeserializeOwned>(&self, path: &Path, files: &[ObjectMeta]) -> Option<T> {
+        entry_of(path, files)?;
+        let read = self.record(path, files).await;
+        read.inspect_err(
+            |error| warn!(%error, "this record of a person's decision is unusable, and is ignored"),
+        )
+        .ok()?
     }
 
     /// Returns the readable records of clock steps. Without them, a step back looks like a loss.
@@ -66,8 +94,13 @@ impl BackupStore {
 /// Returns `true` for a backup of a running etcd, with this OpenShift id if there is one.
 pub(super) fn is_taken_of(backup: &Backup, openshift_id: Option<&str>) -> bool {
     backup.imported.is_none()
+        && !backup.is_of_copy()
         && !backup.is_from_future(SystemClock.now())
         && openshift_id.is_none_or(|id| backup.openshift_id.as_deref() == Some(id))
+}
+
+fn branch_path(cluster: &str) -> Path {
+    directory(cluster).join("last.branch")
 }
 
 fn acceptance_path(cluster: &str) -> Path {

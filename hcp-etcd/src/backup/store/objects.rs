@@ -43,7 +43,7 @@ impl BackupStore {
         let created = self.create(&path, json.into()).await;
         // The manifest may exist although the answer was lost, or be missing although the answer was good.
         match (self.manifest(path.clone()).await, created) {
-            (Ok(Some(found)), _) if found == *backup => Ok(()),
+            (Ok(Some(found)), _) if found == backup.as_stored() => Ok(()),
             (Ok(Some(_)), _) | (Err(BackupError::Signature { .. }), Ok(false)) => {
                 let _ = self.delete_files(backup).await;
                 Err(BackupError::AlreadyTaken { object: path.to_string() })

@@ -8,7 +8,8 @@ use tracing::warn;
 use super::BackupStore;
 use super::losses::is_taken_of;
 use crate::backup::formats::ancestry::{Continuity, Evidence};
-use crate::backup::history::placement::{Past, Tip, place_first};
+use crate::backup::history::past::{EtcdIdentity, Past, Tip};
+use crate::backup::history::placement::place_first;
 use crate::backup::history::survey::{Reference, Survey, Surveyed};
 use crate::backup::{Backup, BackupError};
 use crate::grpc::Client;
@@ -22,7 +23,17 @@ impl BackupStore {
         cluster: &str,
         openshift_id: Option<&str>,
     ) -> Option<Past> {
-        self.read_past(cluster, openshift_id).await.unwrap_or_else(|error| {
+        self.past_of(cluster, openshift_id, None).await
+    }
+
+    /// With `etcd`, this compares the ends of all branches, and so reads all manifests.
+    pub(super) async fn past_of(
+        &self,
+        cluster: &str,
+        openshift_id: Option<&str>,
+        etcd: Option<EtcdIdentity>,
+    ) -> Option<Past> {
+        self.read_past(cluster, openshift_id, etcd).await.unwrap_or_else(|error| {
             warn!(target: "hcp_etcd::unchecked", cluster, %error, "not checked whether etcd has lost data");
             None
         })
@@ -32,6 +43,7 @@ impl BackupStore {
         &self,
         cluster: &str,
         openshift_id: Option<&str>,
+        etcd: Option<EtcdIdentity>,
     ) -> Result<Option<Past>, BackupError> {
         let mut found = self.find_recent(cluster, openshift_id).await?;
         let may_inherit_mark = |backup: &Backup| {
@@ -40,23 +52,22 @@ impl BackupStore {
         let restore = self.finished_restores(cluster, &found.files).await?.into_iter().next();
         let is_just_restored =
             restore.is_some_and(|run| !found.backups.iter().any(|it| run.precedes(it)));
-        if is_just_restored || found.backups.iter().any(may_inherit_mark) {
+        if etcd.is_some() || is_just_restored || found.backups.iter().any(may_inherit_mark) {
             // The last good backup, or the source of the restore, may be older than the recent backups.
             found = self.find(cluster).await?;
         }
         let chains = self.permitted_chains(cluster).await?;
         let coverage = self.coverage_of(cluster, chains, &found).await?;
         found.into_listing()?;
-        let previous =
-            coverage.in_order().into_iter().find(|backup| is_taken_of(backup, openshift_id));
-        let Some(mut past) = previous.map(|previous| Past::new(&coverage, previous)) else {
-            return Ok(None);
+        let counts = |backup: &Backup| is_taken_of(backup, openshift_id);
+        let mut past = match etcd {
+            Some(etcd) => Past::of_other_cluster(&coverage, &counts, etcd),
+            None => Past::new(&coverage, &counts),
         };
-        self.read_marks(&mut past.previous).await;
-        if let Some(good) = &mut past.good {
-            self.read_marks(good).await;
+        for tip in past.as_mut().map(Past::tips).unwrap_or_default() {
+            self.read_marks(tip).await;
         }
-        Ok(Some(past))
+        Ok(past)
     }
 
     async fn read_marks(&self, tip: &mut Tip) {
@@ -103,12 +114,20 @@ pub(super) async fn place(
     let by_hash = compare_hashes(&past.previous.backup, new, client).await;
     past.place(new, surveyed, by_hash);
     let cluster = &new.cluster;
-    if let Some(loss) = new.open_loss() {
+    if new.is_of_copy() {
+        warn!(
+            cluster,
+            backup = new.id(),
+            "this etcd is a copy, so no default chooses its backups; back it up under another name, or accept its branch if it is the production"
+        );
+    } else if let Some(loss) = new.open_loss() {
         warn!(cluster, "{loss}");
     } else if let Some(deletion) = new.open_deletion() {
         warn!(cluster, "{deletion}");
     }
-    if let Some(run) = past.restore.as_ref().filter(|run| new.revision < run.revision()) {
+    if let Some(run) = past.expected_restore(new).filter(|run| new.revision < run.revision())
+        && !new.is_of_copy()
+    {
         warn!(target: "hcp_etcd::unchecked", "{cluster} was restored at {:.0}, but etcd does not serve the restored data; compare the data directory of the restore with that of etcd", run.began);
     }
 }

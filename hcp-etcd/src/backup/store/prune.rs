@@ -6,8 +6,8 @@ use jiff::Timestamp;
 use object_store::path::Path;
 use tracing::warn;
 
-use crate::backup::formats::manifest::stem_of;
-use crate::backup::{Backup, BackupError, Retention};
+use crate::backup::formats::manifest::{is_snapshot, stem_of};
+use crate::backup::{Backup, BackupError, Flaw, Listing, RestoreRefusal, Retention};
 use crate::clock::{Clock, SystemClock};
 use crate::time::after;
 
@@ -122,7 +122,35 @@ impl BackupStore {
         Ok(paths.iter().map(ToString::to_string).collect())
     }
 
-    /// Deletes the files that [`files_of`](Self::files_of) returns. **The snapshot of a flawed entry may be intact.**
+    /// Fails if [`delete_entry`](Self::delete_entry) would refuse. Deletes nothing.
+    ///
+    /// # Errors
+    /// The same as for `delete_entry`.
+    pub async fn check_deletion(&self, cluster: &str, name: &str) -> Result<(), BackupError> {
+        let files = self.files_of(cluster, name).await?;
+        let Listing { backups, flawed, .. } = self.listing(cluster).await?;
+        let is_usable = backups.iter().any(|backup| files.contains(&backup.path().to_string()));
+        let is_cut =
+            flawed.iter().any(|it| it.flaw == Flaw::SnapshotLost && files.contains(&it.manifest));
+        match files.into_iter().find(|file| is_snapshot(&Path::from(file.as_str()))) {
+            Some(snapshot) if !is_usable && !is_cut => {
+                Err(RestoreRefusal::IntactSnapshot { snapshot }.into())
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Deletes a backup or a flawed entry. `name` is the same as for [`files_of`](Self::files_of).
+    ///
+    /// # Errors
+    /// [`RestoreRefusal::IntactSnapshot`] for a flawed entry whose snapshot may be intact: a bad manifest or
+    /// signature says nothing about the snapshot. [`BackupError::Store`] if the store fails.
+    pub async fn delete_entry(&self, cluster: &str, name: &str) -> Result<(), BackupError> {
+        self.check_deletion(cluster, name).await?;
+        self.delete_files_of(cluster, name).await
+    }
+
+    /// Does the same as [`delete_entry`](Self::delete_entry), **even if the snapshot of a flawed entry may be intact.**
     ///
     /// # Errors
     /// [`BackupError::Store`] if the store fails. [`prune`](Self::prune) later deletes the files that stay.

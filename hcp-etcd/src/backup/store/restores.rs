@@ -1,4 +1,5 @@
-//! The records through which the hosts of a restore agree: `NUMBER.restore`, and `NUMBER.MEMBER.restored`.
+//! The records through which the hosts of a restore agree: `NUMBER.restore`, `NUMBER.MEMBER.restored`
+//! and `NUMBER.MEMBER.place`.
 
 use jiff::Timestamp;
 use object_store::ObjectMeta;
@@ -9,7 +10,7 @@ use super::BackupStore;
 use super::objects::entry_of;
 use crate::backup::BackupError;
 use crate::backup::formats::manifest::directory;
-use crate::backup::formats::run::{Run, SharedRun};
+use crate::backup::formats::run::{DataPlace, Run, SharedRun};
 use crate::topology::MemberName;
 
 /// The number of restores that count for the choice of data.
@@ -61,6 +62,7 @@ impl BackupStore {
             Err(error) => return Err(error),
         };
         let mut done = Vec::new();
+        let mut places = Vec::new();
         for (member, _) in &run.members {
             let path = mark_path(cluster, number, member);
             if entry_of(&path, files).is_some()
@@ -68,15 +70,19 @@ impl BackupStore {
             {
                 done.push(member.clone());
             }
+            let path = place_path(cluster, number, member);
+            if entry_of(&path, files).is_some() {
+                places.extend(self.record::<DataPlace>(&path, files).await?);
+            }
         }
-        Ok(Some(SharedRun { run, done }))
+        Ok(Some(SharedRun::new(run, done, places)))
     }
 
     /// Warns if etcd was restored, and no backup was taken of the restored cluster. Old backups still
     /// pass each check then, though nothing protects new writes.
     pub(in crate::backup) async fn warn_if_unprotected(&self, cluster: &str) {
         // A drill needs no permission to list.
-        let Ok((_, Some(SharedRun { run, done }))) = self.last_restore(cluster).await else {
+        let Ok((_, Some(SharedRun { run, done, .. }))) = self.last_restore(cluster).await else {
             return;
         };
         let newest = match self.newest_taken(cluster, None).await {
@@ -89,7 +95,7 @@ impl BackupStore {
             }
         };
         if done.len() == run.members.len()
-            && newest.is_none_or(|backup| backup.revision < run.revision())
+            && newest.is_none_or(|it| it.revision < run.revision() && !run.is_outlived_by(&it))
         {
             warn!(
                 target: "hcp_etcd::unchecked",
@@ -138,6 +144,17 @@ impl BackupStore {
         self.signatures.check_writable()?;
         self.put_record(&mark_path(cluster, number, member), &run.began).await
     }
+
+    /// Call this before [`report_restored`](Self::report_restored). That record keeps the form that older versions read.
+    pub(in crate::backup) async fn report_place(
+        &self,
+        cluster: &str,
+        number: u32,
+        place: &DataPlace,
+    ) -> Result<(), BackupError> {
+        self.signatures.check_writable()?;
+        self.put_record(&place_path(cluster, number, &place.member), place).await
+    }
 }
 
 /// Returns the numbers of the restores, the highest first.
@@ -154,6 +171,10 @@ fn ignore(error: &BackupError) {
 
 fn run_path(cluster: &str, number: u32) -> Path {
     directory(cluster).join(format!("{number:06}.restore"))
+}
+
+fn place_path(cluster: &str, number: u32, member: &MemberName) -> Path {
+    directory(cluster).join(format!("{number:06}.{member}.place"))
 }
 
 fn mark_path(cluster: &str, number: u32, member: &MemberName) -> Path {

@@ -163,6 +163,7 @@ impl BackupStore {
         files: &[ObjectMeta],
     ) -> Result<(), BackupError> {
         coverage.restores = Box::pin(self.finished_restores(cluster, files)).await?;
+        coverage.chosen = self.chosen_clusters(cluster, files).await;
         let path = LastProof::path(cluster);
         if entry_of(&path, files).is_some() {
             match self.record(&path, files).await {

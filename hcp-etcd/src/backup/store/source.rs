@@ -12,6 +12,8 @@ use crate::topology::{ClusterId, MemberName};
 pub(in crate::backup) const CLUSTER_VERSION: &str =
     "/kubernetes.io/config.openshift.io/clusterversions/version";
 
+const SAVE_ONE: &str = "to save one member without a comparison, run `etcdctl snapshot save <FILE>` against that member, and then `hcpctl backup import <CLUSTER> <FILE>`";
+
 /// Returns a client of the present members.
 pub(in crate::backup) async fn followed(
     mut client: Client,
@@ -74,9 +76,9 @@ pub(in crate::backup) fn source<'a>(
         ));
     }
     if diagnosis.stores == Stores::NotCompared && diagnosis.is_quorum_proved() {
-        return Err(denied.unwrap_or_else(|| format!(
-            "{NOT_COMPARED}; try again, or save the snapshot of one member without a comparison\n{diagnosis}"
-        )));
+        return Err(
+            denied.unwrap_or_else(|| format!("{NOT_COMPARED}; try again; {SAVE_ONE}\n{diagnosis}"))
+        );
     }
     // A healthy voter has just answered a linearizable read, so it has everything that was acknowledged before. Members
     // of a minority that differs do not count as healthy.
@@ -87,9 +89,8 @@ pub(in crate::backup) fn source<'a>(
     let source =
         diagnosis.snapshot_source_among(is_compared).filter(|member| member.is_healthy_voter());
     source.map(|member| &member.name).zip(diagnosis.cluster_id).ok_or_else(|| {
-        denied.unwrap_or_else(|| {
-            format!("{NONE_HEALTHY}; repair one, or save the snapshot of one member without a comparison\n{diagnosis}")
-        })
+        denied
+            .unwrap_or_else(|| format!("{NONE_HEALTHY}; repair a member; {SAVE_ONE}\n{diagnosis}"))
     })
 }
 

@@ -6,7 +6,7 @@ use tracing::warn;
 use crate::backup::formats::error::unusable_file;
 use crate::backup::formats::manifest::{PLAIN_FORMAT, Source, check_name, new_file};
 use crate::backup::formats::settings::Settings;
-use crate::backup::history::placement::Past;
+use crate::backup::history::past::{EtcdIdentity, Past};
 use crate::backup::history::survey::Surveyed;
 use crate::backup::store::growing::Growing;
 use crate::backup::store::scratch::unnamed_file;
@@ -20,6 +20,17 @@ use crate::topology::{ClusterId, MemberName};
 use super::BackupStore;
 use super::past::place;
 use super::upload::Sent;
+
+/// A snapshot that is verified, uploaded and surveyed.
+struct Received<'a> {
+    snapshot: VerifiedSnapshot,
+    /// The CRC-32C of the snapshot.
+    crc: u32,
+    sent: Sent,
+    surveyed: Surveyed,
+    /// The past to which the survey refers.
+    past: Option<&'a Past>,
+}
 
 impl BackupStore {
     /// Takes a backup, and proves that it can be read.
@@ -92,6 +103,11 @@ impl BackupStore {
         };
         // This is read first, so that a change during the snapshot leads to another backup.
         let auth = client.auth_state(from).await;
+        if past.as_ref().is_some_and(|past| past.previous.backup.cluster_id != cluster_id) {
+            let members = observation.member(from).and_then(|it| Settings::of(it, auth).members);
+            let etcd = Some(EtcdIdentity { cluster_id, members });
+            past = Box::pin(self.past_of(cluster, openshift_id.as_deref(), etcd)).await;
+        }
         let file = new_file(slot);
         let receive =
             |from| Box::pin(self.receive(client, from, cluster_id, cluster, &file, past.as_ref()));
@@ -103,7 +119,7 @@ impl BackupStore {
             warn!(%error, %other, "a member sent no valid snapshot; trying another member");
             (from, snapshot) = (other, receive(other).await);
         }
-        let (snapshot, crc, sent, surveyed) = snapshot?;
+        let Received { snapshot, crc, sent, surveyed, past } = snapshot?;
 
         let seen = observation.member(from);
         let hash = seen.and_then(|member| member.hash.clone()?.ok());
@@ -130,6 +146,8 @@ impl BackupStore {
             loss: None,
             mass_deletion: None,
             ancestry: None,
+            copies: None,
+            copy_reason: None,
             source: Some(Box::new(Source {
                 settings: seen.map(|member| Settings::of(member, auth)),
                 quota: status.and_then(|status| status.db_size_quota),
@@ -138,20 +156,20 @@ impl BackupStore {
             encoded: None,
             attachment: None,
         };
-        Box::pin(place(&mut backup, surveyed, past.as_ref(), client)).await;
+        Box::pin(place(&mut backup, surveyed, past, client)).await;
         self.complete(backup, sent, crc, attachment).await
     }
 
-    /// Streams the snapshot of a member into a file without a name, and from there to the store. Also returns its CRC-32C.
-    async fn receive(
+    /// Streams the snapshot of a member into a file without a name, and from there to the store.
+    async fn receive<'a>(
         &self,
         client: &Client,
         from: &MemberName,
         id: ClusterId,
         cluster: &str,
         name: &str,
-        past: Option<&Past>,
-    ) -> Result<(VerifiedSnapshot, u32, Sent, Surveyed), BackupError> {
+        mut past: Option<&'a Past>,
+    ) -> Result<Received<'a>, BackupError> {
         let file = unnamed_file(&self.scratch)?;
         let (content, end) = Growing::new(file.try_clone().map_err(unusable_file(&self.scratch))?);
         let copy = file.try_clone().map_err(unusable_file(&self.scratch))?;
@@ -160,12 +178,19 @@ impl BackupStore {
             let (snapshot, crc) = client.snapshot_into(from, id, writer).await?;
             // An upload that has failed no longer listens.
             end.send(()).unwrap_or_default();
-            let references = past.map(Past::references).unwrap_or_default();
-            let surveyed = self.survey(copy, name.into(), references).await?;
-            Ok::<_, BackupError>((snapshot, crc, surveyed))
+            let survey = async |past: Option<&Past>| {
+                let file = copy.try_clone().map_err(unusable_file(&self.scratch))?;
+                self.survey(file, name.into(), past.map(Past::references).unwrap_or_default()).await
+            };
+            let mut surveyed = survey(past).await?;
+            if let Some(fallback) = past.and_then(|past| past.fallback_for(&surveyed)) {
+                past = Some(fallback);
+                surveyed = survey(past).await?;
+            }
+            Ok::<_, BackupError>((snapshot, crc, surveyed, past))
         };
         let (received, sent) = tokio::join!(receiving, self.send_snapshot(cluster, name, content));
-        let (snapshot, crc, surveyed) = received?;
-        Ok((snapshot, crc, sent?, surveyed))
+        let (snapshot, crc, surveyed, past) = received?;
+        Ok(Received { snapshot, crc, sent: sent?, surveyed, past })
     }
 }

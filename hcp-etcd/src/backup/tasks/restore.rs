@@ -2,6 +2,8 @@
 
 mod data_dir;
 mod host;
+mod host_place;
+mod host_result;
 mod host_run;
 pub(in crate::backup) mod joining;
 mod review;
@@ -9,7 +11,8 @@ mod review;
 use jiff::Timestamp;
 
 pub use self::data_dir::HostOptions;
-pub use self::host::{HostRestore, HostRestored};
+pub use self::host::HostRestore;
+pub use self::host_result::HostRestored;
 pub(crate) use self::joining::RestoredData;
 pub(crate) use self::review::{Findings, Review};
 use crate::backup::formats::refusal::RestoreRefusal;
@@ -32,6 +35,9 @@ pub struct RestoreRequest {
     pub anew: bool,
     /// Restores even if a member has newer data. The newer data stay on the member's disk. Default: `false`.
     pub ignore_survivor: bool,
+    /// Restores a copy that runs beside the original, as for a rehearsal. Nothing is written to the
+    /// store, and backups of the copy change no default of the original. Default: `false`.
+    pub is_copy: bool,
 }
 
 /// The verified snapshot of a restore, in a file of this machine.
@@ -52,6 +58,7 @@ impl RestoreRequest {
             data: DataChoice::default(),
             anew: false,
             ignore_survivor: false,
+            is_copy: false,
         }
     }
 
@@ -71,9 +78,9 @@ impl RestoreRequest {
         Some(Aim { revokes, ..aim })
     }
 
-    /// A person who names an earlier state knows that later writes are lost.
+    /// A person who names an earlier state knows that later writes are lost. A copy loses none.
     pub(crate) const fn minds_survivors(&self) -> bool {
-        self.data.wants_newest() && !self.ignore_survivor
+        self.data.wants_newest() && !self.ignore_survivor && !self.is_copy
     }
 }
 
@@ -94,11 +101,20 @@ impl Run {
             recipe: source.recipe.clone(),
             sha256: source.snapshot.sha256,
             members,
+            above: None,
         }
     }
 }
 
 impl Source {
+    /// Returns a choice that means these data on any host, also after a recorder has stored more.
+    fn exact_choice(&self) -> DataChoice {
+        match &self.recipe {
+            Some(recipe) => DataChoice::At(crate::backup::Moment::Revision(recipe.revision)),
+            None => DataChoice::Backup(self.backup.id().to_owned()),
+        }
+    }
+
     /// Downloads the data of an earlier process, or else those of the request.
     pub(crate) async fn open(
         store: &BackupStore,

@@ -403,9 +403,11 @@ impl Backups {
             Err(error) if found.has_clusters() => return Err(error.into()),
             id => id.ok(),
         };
+        let own_copy = Box::pin(self.own_copy(&found.backups)).await;
         // A machine with a wrong clock has taken a backup from the future. It must not prevent all others.
         let counts = |backup: &&Backup| {
             backup.time <= now
+                && backup.is_of_copy().then_some(backup.cluster_id) == own_copy
                 && backup.imported.is_none()
                 && id.as_ref().is_none_or(|id| backup.openshift_id == *id)
         };
@@ -457,6 +459,14 @@ impl Backups {
             }
             (Err(error), _) => Err(error),
         }
+    }
+
+    /// Returns the id of this etcd if it is a copy. The original and the copy each need their own backups.
+    async fn own_copy(&self, backups: &[Backup]) -> Option<crate::ClusterId> {
+        backups.iter().find(|backup| backup.is_of_copy())?;
+        let members = self.client.observe(Depth::Status).await.members;
+        let id = members.into_iter().find_map(|member| Some(member.status.ok()?.cluster_id))?;
+        backups.iter().any(|backup| backup.is_of_copy() && backup.cluster_id == id).then_some(id)
     }
 
     /// Returns `false` if another replica has the claim or the backup. `has_snapshot` is `true` if the slot only lacks an attachment.

@@ -22,6 +22,7 @@ use crate::diagnosis::Diagnosis;
 use crate::kube::KubeError;
 use crate::kube::restart::denial::one_line;
 use crate::kube::restart::scheduling::unschedulable;
+use crate::snapshot::restore::is_revision_of_copy;
 use crate::time::reading_takes;
 use crate::topology::MemberName;
 
@@ -102,7 +103,7 @@ impl SetRestore {
     /// Tells the store where the new branch comes from. A full or read-only store must not keep etcd down.
     async fn record(&self) {
         let backup = &self.source.backup;
-        if backup.is_local_file() {
+        if backup.is_local_file() || is_revision_of_copy(self.journal.revision) {
             return;
         }
         let recording =

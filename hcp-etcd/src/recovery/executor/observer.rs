@@ -101,7 +101,9 @@ impl<A: ClusterApi, C: MemberControl> Observer<'_, A, C> {
         let was_hands_off = self.session.logbook.hands_off.is_some();
         let logbook = self.read_logbook().await;
         // Ask the supervisor first. Later reads must then contain everything that a stopped member has.
-        let names: Vec<_> = self.api.topology().members().iter().map(|m| m.name.clone()).collect();
+        let mut names: Vec<_> =
+            self.api.topology().members().iter().map(|m| m.name.clone()).collect();
+        names.retain(|name| self.supervisor.control.supervises(name));
         let processes: Vec<_> = match reports {
             Some(reports) => reports.into_iter().map(Ok).collect(),
             None => join_all(names.iter().map(|name| self.supervisor.inspect(name))).await,

@@ -1,20 +1,16 @@
 //! The checks of a restore. They write nothing, so a plan makes them, too.
 
-use std::fs::{self, File, TryLockError};
-use std::io;
-use std::net::{TcpStream, ToSocketAddrs};
-use std::time::Duration;
+use std::{fs, io};
 
-use super::{MEMBER, RestoreOptions, failed};
+use super::{RestoreOptions, failed};
+use crate::address::answers;
 use crate::quorum::quorum_size;
+use crate::snapshot::data_dir::{MEMBER, is_locked, lacks_log};
 use crate::snapshot::etcdutl::{Etcdutl, ON_PATH};
 use crate::snapshot::new_cluster::is_tested;
 use crate::snapshot::wal::writer_of;
 use crate::snapshot::{RestoreError, RestoreMember, SnapshotMember, VerifiedSnapshot, inspect};
-use crate::topology::{EtcdUrl, TopologyError, check_urls, refuse_duplicate_names};
-
-/// The time limit for a connection to a member.
-const PATIENCE: Duration = Duration::from_secs(1);
+use crate::topology::{TopologyError, check_urls, refuse_duplicate_names};
 
 /// Fails if a restore with these arguments would refuse. Blocks.
 #[cfg(feature = "backup")]
@@ -89,12 +85,6 @@ pub(super) fn left_out(old: &[SnapshotMember], members: &[RestoreMember]) -> Vec
     others.into_iter().map(|other| other.name.clone()).collect()
 }
 
-/// Returns `true` if a process accepts connections at the URL.
-pub(crate) fn answers(url: &EtcdUrl) -> bool {
-    let addresses = (url.host(), url.port()).to_socket_addrs();
-    addresses.into_iter().flatten().any(|to| TcpStream::connect_timeout(&to, PATIENCE).is_ok())
-}
-
 impl RestoreMember {
     pub(super) fn check_place(
         &self,
@@ -115,38 +105,18 @@ impl RestoreMember {
             }
         }
         self.check_stopped(MEMBER)?;
-        if options.wal_dir.is_none() {
-            self.check_log()?;
+        if options.wal_dir.is_none() && lacks_log(&self.data_dir) {
+            return Err(RestoreError::LogElsewhere { data_dir: self.data_dir.clone() });
         }
         self.check_writer(members)
     }
 
     /// Makes sure that no etcd uses this directory. A running etcd locks its database.
     pub(super) fn check_stopped(&self, directory: &str) -> Result<(), RestoreError> {
+        let database = self.data_dir.join(directory).join("snap/db");
         // If the files of a running etcd were deleted, its lock is invisible, but it still answers.
-        if answers(&self.peer_url) {
+        if answers(&self.peer_url) || is_locked(&database).map_err(failed("lock", &database))? {
             return Err(RestoreError::Running { data_dir: self.data_dir.clone() });
-        }
-        let path = self.data_dir.join(directory).join("snap/db");
-        let locked = match File::open(&path) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
-            opened => opened.map_err(failed("open", &path))?.try_lock(),
-        };
-        match locked {
-            Ok(()) => Ok(()),
-            Err(TryLockError::WouldBlock) => {
-                Err(RestoreError::Running { data_dir: self.data_dir.clone() })
-            }
-            Err(TryLockError::Error(error)) => Err(failed("lock", &path)(error)),
-        }
-    }
-
-    /// Makes sure that etcd will use the restored log.
-    fn check_log(&self) -> Result<(), RestoreError> {
-        let data_dir = &self.data_dir;
-        let has = |name: &str| data_dir.join(MEMBER).join(name).exists();
-        if has("snap/db") && !has("wal") {
-            return Err(RestoreError::LogElsewhere { data_dir: data_dir.clone() });
         }
         Ok(())
     }

@@ -20,6 +20,11 @@ pub(in crate::days) struct Attempt {
     pub(in crate::days) answers: BTreeMap<Host, Vec<Answer>>,
 }
 
+/// The warning about a living copy excuses no loss of the original's writes.
+fn is_about_copy(warning: &str) -> bool {
+    warning.contains("a copy of this etcd is backed up")
+}
+
 impl Judge {
     /// `served` has the contents of each member. The restored state becomes the head of the ledger.
     pub(in crate::days) fn check_restore(
@@ -40,7 +45,7 @@ impl Judge {
             let has_doubt = self.has_compacted && plans.iter().any(|plan| plan.has_doubt());
             self.check_choice(attempt, restored, has_doubt);
         }
-        if plans.iter().all(|plan| plan.warnings().next().is_none()) {
+        if plans.iter().all(|plan| plan.warnings().all(is_about_copy)) {
             self.check_nothing_is_left(restored, &served[0]);
         }
         let best = self.holdings.newest_towards(self.good(), &self.ledger);
@@ -93,7 +98,10 @@ impl Judge {
             Choice::Latest | Choice::LastGood if is_reported || !has_doubt => {
                 FaultKind::WrongChoice
             }
-            Choice::Backup(_) | Choice::Revision(_) if is_reported && is_bad => {
+            // The hint for a loss after a clean-up names exact data, which must be the newest.
+            Choice::Backup(_) | Choice::Revision(_) | Choice::Time(_)
+                if is_reported && (is_bad || self.has_cleaned_up) =>
+            {
                 FaultKind::HarmfulHint
             }
             _ => return,
@@ -129,7 +137,11 @@ impl Judge {
     pub(in crate::days) fn check_rehearsal(&mut self, plan: &Answer) {
         let head = self.ledger.head();
         let may_doubt = self.has_compacted && !self.is_plain_day();
-        let warning = plan.warnings().find(|line| !(may_doubt && line.contains("not proved")));
+        let is_true = |line: &str| {
+            may_doubt && line.contains("not proved")
+                || self.has_backup_of_copy && is_about_copy(line)
+        };
+        let warning = plan.warnings().find(|line| !is_true(line));
         if !plan.is_success {
             self.report(FaultKind::NoRestore, &plan.text);
         } else if plan.named_data() != Some(self.name_of(head)) {

@@ -13,12 +13,12 @@ use tokio::time::{Instant, timeout};
 
 use super::requests;
 use crate::client::POLL;
-use crate::days::{Change, Contents, DiskAction, Host, WorldResult};
+use crate::days::{Change, Contents, CopyAction, DiskAction, Host, SPARE_HOST, WorldResult};
 use crate::server_process::ServerProcess;
 use crate::{EtcdAssets, Ports};
 
 /// More hosts than any day needs.
-const HOSTS: usize = 16;
+const HOSTS: usize = SPARE_HOST + 1;
 const PATIENCE: Duration = Duration::from_secs(60);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// With a batch limit of 1, the database of a killed member has each write that the member has applied.
@@ -30,11 +30,13 @@ pub(super) struct Members {
     running: BTreeMap<Host, Member>,
     /// The hosts of the cluster that was started last.
     cluster: Vec<Host>,
+    /// The host whose member may still be a learner, which serves no writes.
+    pub(super) joining: Option<Host>,
     /// The client port and the peer port of each host.
     ports: Vec<[u16; 2]>,
     directory: PathBuf,
     runtime: Handle,
-    _claims: Ports,
+    claims: Ports,
 }
 
 struct Member {
@@ -52,15 +54,16 @@ impl Members {
             ports: ports.collect::<WorldResult<_>>()?,
             directory: directory.to_owned(),
             runtime,
-            _claims: claims,
+            claims,
+            joining: None,
         })
     }
 
-    fn client_url(&self, host: Host) -> String {
+    pub(super) fn client_url(&self, host: Host) -> String {
         format!("http://127.0.0.1:{}", self.ports[host][0])
     }
 
-    fn peer_url(&self, host: Host) -> String {
+    pub(super) fn peer_url(&self, host: Host) -> String {
         format!("http://127.0.0.1:{}", self.ports[host][1])
     }
 
@@ -91,13 +94,25 @@ impl Members {
     }
 
     fn launch(&mut self, host: Host, state: &str) -> WorldResult {
+        let cluster = if host == SPARE_HOST { &[host] } else { &self.cluster[..] };
+        let settings = format!("{} --initial-cluster-state={state}", self.identity(host, cluster));
+        self.launch_with(host, &settings)
+    }
+
+    /// Returns the flags that etcd and `etcdutl` share.
+    fn identity(&self, host: Host, cluster: &[Host]) -> String {
+        let peer = self.peer_url(host);
+        let cluster = self.initial_cluster(cluster);
+        format!("--name=m{host} --initial-advertise-peer-urls={peer} --initial-cluster={cluster}")
+    }
+
+    /// Starts etcd with these settings for its name and its cluster.
+    pub(super) fn launch_with(&mut self, host: Host, settings: &str) -> WorldResult {
         let url = self.client_url(host);
         let peer = self.peer_url(host);
-        let cluster = self.initial_cluster(&self.cluster);
         let line = format!(
-            "--name=m{host} --data-dir=data --listen-client-urls={url} --advertise-client-urls={url} \
-             --listen-peer-urls={peer} --initial-advertise-peer-urls={peer} \
-             --initial-cluster={cluster} --initial-cluster-state={state} {FLAGS}"
+            "--data-dir=data --listen-client-urls={url} --advertise-client-urls={url} \
+             --listen-peer-urls={peer} {settings} {FLAGS}"
         );
         let mut command = Command::new(EtcdAssets::find()?.etcd);
         command.env_clear().env("GOMAXPROCS", "1").args(line.split_whitespace());
@@ -122,7 +137,7 @@ impl Members {
     }
 
     pub(super) fn change(&mut self, change: &Change) -> WorldResult {
-        let via = *self.running.keys().next().ok_or("no member runs")?;
+        let via = self.serving_host()?;
         match *change {
             Change::Put(ref keys, value) => {
                 self.ask(via, async |etcd| requests::put(etcd, keys, value).await)
@@ -157,6 +172,46 @@ impl Members {
         }
     }
 
+    fn serving_host(&self) -> WorldResult<Host> {
+        let serves = |host: &Host| *host != SPARE_HOST && Some(*host) != self.joining;
+        Ok(self.running.keys().copied().find(serves).ok_or("no member runs")?)
+    }
+
+    pub(super) fn has_unstarted_voter(&mut self) -> WorldResult<bool> {
+        self.ask(self.serving_host()?, async |etcd| {
+            let list = etcd.member_list().await?;
+            Ok(list.members().iter().any(|member| member.name().is_empty() && !member.is_learner()))
+        })
+    }
+
+    pub(super) fn copy(&mut self, action: CopyAction) -> WorldResult {
+        match action {
+            CopyAction::Start => self.launch(SPARE_HOST, "new"),
+            CopyAction::Put(key, value) => {
+                self.ask(SPARE_HOST, async |etcd| requests::put(etcd, &(key..key + 1), value).await)
+            }
+            CopyAction::Stop => self.stop(&[SPARE_HOST]),
+        }
+    }
+
+    pub(super) fn restore_by_hand(&self, hosts: &[Host], snapshot: &Path) -> WorldResult {
+        for host in hosts {
+            let data = self.home(*host).join("data");
+            remove(&data)?;
+            let restored = Command::new(EtcdAssets::find()?.etcdutl)
+                .args(["snapshot", "restore", "--bump-revision=1000000000", "--mark-compacted"])
+                .arg(snapshot)
+                .args(self.identity(*host, hosts).split(' '))
+                .arg("--data-dir")
+                .arg(data)
+                .output()?;
+            if !restored.status.success() {
+                return Err(String::from_utf8_lossy(&restored.stderr).into());
+            }
+        }
+        Ok(())
+    }
+
     fn read_all(&mut self) -> WorldResult {
         self.cluster.clone().into_iter().try_for_each(|host| self.read(host).map(drop))
     }
@@ -183,11 +238,16 @@ impl Members {
         }
     }
 
-    pub(super) fn disk(&self, host: Host, action: DiskAction) -> WorldResult {
+    pub(super) fn disk(&mut self, host: Host, action: DiskAction) -> WorldResult {
+        fs::create_dir_all(self.home(host))?;
         let data = self.home(host).join("data");
         let copy = self.home(host).join("copy");
         match action {
             DiskAction::Wipe => remove(&data).and_then(|()| fs::create_dir_all(&data))?,
+            DiskAction::Move => {
+                self.ports[host] = [self.claims.claim()?, self.claims.claim()?];
+                self.disk(host, DiskAction::Wipe)?;
+            }
             DiskAction::PutBack => remove(&data).and_then(|()| fs::rename(&copy, &data))?,
             DiskAction::Corrupt => {
                 let mut database = File::options().write(true).open(data.join("member/snap/db"))?;

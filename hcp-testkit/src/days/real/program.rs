@@ -12,7 +12,9 @@ use super::members::Members;
 use super::store::Store;
 use super::{KEEP, PERIOD};
 use crate::EtcdAssets;
-use crate::days::{Answer, Choice, Command, Host, Mode, Restore, Settings, WorldResult};
+use crate::days::{
+    Answer, Choice, Command, Host, Kill, Mode, Replace, Restore, SPARE_HOST, Settings, WorldResult,
+};
 use crate::server_process::ServerProcess;
 
 /// The age key of the frozen stores. A comment in the file has the public key.
@@ -46,7 +48,7 @@ impl Program {
         Ok(Self { store, hcpctl, directory: directory.to_owned(), settings, plan_duration: POLL })
     }
 
-    pub(super) fn run(&mut self, command: &Command, members: &Members) -> WorldResult<Answer> {
+    pub(super) fn run(&mut self, command: &Command, members: &mut Members) -> WorldResult<Answer> {
         // Only a person has the private key, and only the jobs have the public key.
         let (line, key) = match command {
             Command::Take => {
@@ -57,8 +59,19 @@ impl Program {
             Command::Verify => ("backup verify main".to_owned(), IDENTITY),
             Command::Accept => ("backup accept main --yes".to_owned(), ""),
             Command::Restore(host, mode, flags) => {
-                (restore(*host, *mode, flags, members), IDENTITY)
+                fs::create_dir_all(self.directory.join(format!("m{host}")))?;
+                (restore([*host; 2], *mode, flags, members), IDENTITY)
             }
+            Command::RestoreOnWrongHost(member, host, flags) => {
+                (restore([*member, *host], Mode::Run, flags, members), IDENTITY)
+            }
+            Command::TakeCopy => {
+                let url = members.client_url(SPARE_HOST);
+                (format!("backup take main --endpoints={url}"), RECIPIENTS)
+            }
+            Command::AcceptBranch(id) => (format!("backup accept main --yes --backup={id}"), ""),
+            Command::Status => (format!("etcd status --endpoints={}", members.endpoints()), ""),
+            Command::Replace(flags) => return self.replace(flags, members),
         };
         let began = Instant::now();
         let mut process = self.start("hcpctl", &line, key)?;
@@ -76,6 +89,62 @@ impl Program {
             sleep(POLL);
         }
         Err(format!("`hcpctl {line}` does not end\n{}", process.end_of_log()).into())
+    }
+
+    /// Starts etcd with the printed settings, as a person does.
+    fn replace(&self, flags: &Replace, members: &mut Members) -> WorldResult<Answer> {
+        let Replace { host, endpoints, kill, .. } = flags;
+        let mut line = format!(
+            "etcd repair --yes --endpoints={endpoints} --member=m{host} --data-dir=m{host}/data"
+        );
+        if flags.names_peer_url {
+            line = format!("{line} --peer-url={}", members.peer_url(*host));
+        }
+        if flags.accepts_cluster {
+            line += " --accept-cluster";
+        }
+        let began = Instant::now();
+        let mut process = self.start("hcpctl", &line, "")?;
+        let mut has_started = false;
+        while began.elapsed() < PATIENCE {
+            if let Some(status) = process.exit_status()? {
+                members.joining.take_if(|_| status.success());
+                return Ok(Answer { is_success: status.success(), text: process.log()? });
+            }
+            let log = process.log()?;
+            let has_settings = log.contains("Keep this command running");
+            let is_killed = match kill {
+                Some(Kill::AtStep(step)) => has_settings || log.contains(&format!("[{step}/")),
+                Some(Kill::AtSettings) => has_settings,
+                Some(Kill::AfterStart) => has_started,
+                None => false,
+            };
+            if is_killed {
+                process.kill()?;
+            } else if has_settings && !has_started {
+                let settings: Vec<_> =
+                    log.lines().filter(|line| line.starts_with("  --")).collect();
+                members.joining = Some(*host);
+                members.launch_with(*host, &settings.concat())?;
+                has_started = true;
+            }
+            sleep(POLL);
+        }
+        Ok(Answer { is_success: false, text: format!("{}\n(does not end)", process.log()?) })
+    }
+
+    /// Writes the plain snapshot of a backup, and returns its path.
+    pub(super) fn export(&self, backup: &str) -> WorldResult<PathBuf> {
+        let file = self.directory.join("exported.db");
+        if file.exists() {
+            fs::remove_file(&file)?;
+        }
+        let line = format!("backup export main exported.db --backup={backup}");
+        let mut process = self.start("hcpctl", &line, IDENTITY)?;
+        while process.exit_status()?.is_none() {
+            sleep(POLL);
+        }
+        if file.exists() { Ok(file) } else { Err(process.end_of_log().into()) }
     }
 
     pub(super) fn start_protector(
@@ -114,12 +183,14 @@ impl Program {
             .env("TMPDIR", &self.directory)
             .args(line.split_whitespace())
             .args(key.split_whitespace().filter(|_| self.settings.is_encrypted));
-        self.store.add_to(&mut command);
+        if !line.starts_with("etcd status") && !line.starts_with("etcd repair") {
+            self.store.add_to(&mut command);
+        }
         Ok(ServerProcess::start(name, command, &self.directory)?)
     }
 }
 
-fn restore(host: Host, mode: Mode, flags: &Restore, members: &Members) -> String {
+fn restore([member, host]: [Host; 2], mode: Mode, flags: &Restore, members: &Members) -> String {
     let owner = format!("{}:{}", getuid().as_raw(), getgid().as_raw());
     let mode = match mode {
         Mode::Plan => "--dry-run",
@@ -130,11 +201,13 @@ fn restore(host: Host, mode: Mode, flags: &Restore, members: &Members) -> String
         Choice::Latest => String::new(),
         Choice::LastGood => "--at=last-good".to_owned(),
         Choice::Revision(revision) => format!("--at={revision}"),
+        Choice::Time(time) => format!("--at={time}"),
         Choice::Backup(id) => format!("--backup={id}"),
     };
     let cluster = format!(" --initial-cluster={}", members.initial_cluster(&flags.members));
     let optional = [
         (flags.anew, " --anew"),
+        (flags.is_copy, " --copy"),
         (flags.ignore_survivor, " --ignore-survivor"),
         (flags.others_are_gone, " --others-are-gone"),
         (!flags.members.is_empty(), &cluster),
@@ -142,6 +215,6 @@ fn restore(host: Host, mode: Mode, flags: &Restore, members: &Members) -> String
     let given: String =
         optional.iter().filter(|(is_given, _)| *is_given).map(|(_, flag)| *flag).collect();
     format!(
-        "etcd restore main --member=m{host} --data-dir=m{host}/data --owner={owner} {mode} {choice}{given}"
+        "etcd restore main --member=m{member} --data-dir=m{host}/data --owner={owner} {mode} {choice}{given}"
     )
 }

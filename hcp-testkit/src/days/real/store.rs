@@ -11,7 +11,7 @@ use serde::de::IgnoredAny;
 
 use super::requests::SECRET;
 use crate::S3Server;
-use crate::days::{Inventory, Settings, StoredBackup, StoredSegment, WorldResult};
+use crate::days::{Inventory, SPARE_HOST, Settings, StoredBackup, StoredSegment, WorldResult};
 
 /// The number of attempts to read the store while no file comes or goes.
 const ATTEMPTS: usize = 100;
@@ -29,6 +29,7 @@ struct Manifest {
     file: String,
     time: Timestamp,
     revision: u64,
+    member: String,
     imported: Option<IgnoredAny>,
     #[serde(default)]
     source: serde_json::Value,
@@ -96,6 +97,7 @@ impl Store {
                     revision: manifest.revision,
                     users: users.and_then(|users| users.try_into().ok()),
                     has_present_voters: settings["members"] == voters,
+                    is_of_spare_host: manifest.member == format!("m{SPARE_HOST}"),
                 }));
             }
         }

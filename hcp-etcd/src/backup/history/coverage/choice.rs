@@ -9,12 +9,13 @@ use crate::backup::formats::chain::{Chain, ChainId};
 use crate::backup::formats::error::not_recorded;
 use crate::backup::history::head::{Aim, Head};
 use crate::backup::history::timeline::{Cause, Doubt};
-use crate::backup::{BackupError, Moment, Span, Unusable};
+use crate::backup::{Backup, BackupError, Loss, Moment, Span, Unusable};
 
 impl Coverage {
     /// Returns the data of a restore, or `None` if the store has no backup. Fails if a file that cannot be
     /// used may have later data.
     pub(in crate::backup) fn choose(&self, aim: Aim) -> Result<Option<Head<'_>>, BackupError> {
+        self.check_copies()?;
         let head = self.head(aim);
         // The time of an imported backup comes from the user.
         let import = self.backups.first().filter(|first| {
@@ -36,9 +37,21 @@ impl Coverage {
         {
             return Err(BackupError::NewestInDoubt(Box::new(entry.clone())));
         }
-        let head = head.map_err(|loss| BackupError::DataLost(Box::new(loss.clone())))?;
+        let head = head.map_err(|loss| BackupError::DataLost(Box::new(self.explained(loss))))?;
         head.iter().try_for_each(|head| self.check_end(head))?;
         Ok(head)
+    }
+
+    /// Adds a mass deletion before the loss, and the exact name of the data between both events.
+    fn explained(&self, loss: &Loss) -> Loss {
+        let Some(head) = self.before_loss() else { return loss.clone() };
+        let moment = head.stretch.as_ref().map(|own| {
+            // After a loss, the same revision may mean a state of the emptied etcd.
+            let by_revision = Moment::Revision(head.revision);
+            let is_unique = self.find(by_revision).is_ok_and(|it| it.chain.id == own.chain.id);
+            if is_unique { by_revision } else { Moment::Time(head.time()) }
+        });
+        loss.with_deletion_in(head.backup, moment)
     }
 
     /// Returns the span that has a moment. For `latest` and `last-good`, the span ends with that moment.
@@ -65,6 +78,7 @@ impl Coverage {
     }
 
     fn find_head(&self, moment: Moment, aim: Aim) -> Result<Stretch<'_>, BackupError> {
+        self.check_copies()?;
         let head = self.head(aim).map_err(|loss| {
             not_recorded(
                 format!("{loss}; the newest backup lacks them"),
@@ -111,16 +125,32 @@ impl Coverage {
             Moment::Revision(revision) => span.last_revision < revision,
             Moment::Latest | Moment::LastGood => false,
         };
-        match self.stretches().into_iter().map(|stretch| stretch.span).find(is_earlier) {
-            Some(span) => not_recorded(
-                format!("{moment} is not recorded; the span before it is {span}"),
-                Some(span.last_revision),
-            ),
-            None => not_recorded(
-                format!("{moment} is not recorded; list the spans and the backups"),
-                None,
-            ),
+        if let Some(span) = self.stretches().into_iter().map(|it| it.span).find(is_earlier) {
+            let problem = format!("{moment} is not recorded; the span before it is {span}");
+            return not_recorded(problem, Some(span.last_revision));
         }
+        let Some(nearest) = self.nearest_backup(moment) else {
+            let problem =
+                format!("{moment} is not recorded; the store has no backup under this name");
+            return not_recorded(problem, None);
+        };
+        let problem = format!(
+            "{moment} is not recorded; the nearest backup is {}, with revision {} from {:.0}",
+            nearest.id().escape_debug(),
+            nearest.revision,
+            nearest.time
+        );
+        not_recorded(problem, None)
+    }
+
+    /// Returns the last backup up to a moment, or else the oldest backup.
+    fn nearest_backup(&self, moment: Moment) -> Option<&Backup> {
+        let is_earlier = |backup: &&Backup| match moment {
+            Moment::Time(time) => backup.time <= time,
+            Moment::Revision(revision) => backup.revision <= revision && backup.loss.is_none(),
+            Moment::Latest | Moment::LastGood => backup.open_loss().is_none(),
+        };
+        self.taken().find(is_earlier).or_else(|| self.taken().last())
     }
 
     /// Fails if files that cannot be used may have later revisions.

@@ -47,7 +47,7 @@ fn no_earlier_or_other_state_is_chosen_in_silence() {
     let wiped = store(&[(0, 10), (60, 12)], &[(0, &[(11, 20, 5)]), (1, &[(13, 30, 65)])]);
     for (coverage, moment, expected) in [
         (&whole, Moment::Latest, "10 to 30"),
-        (&whole, Moment::Revision(9), "9 is not recorded; list"),
+        (&whole, Moment::Revision(9), "9 is not recorded; the nearest backup is 0"),
         (&whole, Moment::Time(at(11)), "the last good revision is 30"),
         (&holed, Moment::Latest, "revision 21 is missing; the last good revision is 20"),
         (&holed, Moment::Revision(35), "is MISSING; the last good revision is 20"),

@@ -462,7 +462,7 @@ impl Recorder {
             );
         }
         if matches!(*error, BackupError::Store { .. } | BackupError::File { .. })
-            && let Ok(coverage) = self.store.coverage(&self.cluster).await
+            && let Ok(coverage) = self.own_coverage().await
         {
             self.tidy(&coverage).await;
         }

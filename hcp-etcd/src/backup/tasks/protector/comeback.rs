@@ -53,7 +53,7 @@ impl Protector {
             }
             // The scheduler and the recorder report a store that fails.
             let Ok(mut listing) = store.listing(&self.cluster).await else { continue };
-            listing.backups.retain(|backup| backup.imported.is_none());
+            listing.backups.retain(|backup| backup.imported.is_none() && !backup.is_of_copy());
             let is_served =
                 listing.backups.first().is_some_and(|newest| serves(&report.diagnosis, newest));
             match fall.comeback(&listing.backups) {

@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 
 use super::joining::RestoredData;
 use crate::backup::{DataWarning, RestoreRefusal};
-use crate::snapshot::restore::{PREPARED, ids, restored_by};
-use crate::snapshot::{inspect, raised_revision};
+use crate::snapshot::data_dir::{DATABASE, MEMBER, nearby_data};
+use crate::snapshot::inspect;
+use crate::snapshot::restore::{COPY_MARK, first_revision, ids, restored_by};
+use crate::snapshot::wal::{name_in, writer_id};
 use crate::topology::{EtcdUrl, MemberName};
-
-const DATABASE: &str = "member/snap/db";
 
 /// The restore that has made the present data of a member.
 #[derive(Debug, Clone)]
@@ -18,6 +18,7 @@ pub(super) struct OwnRestore {
     pub(super) token: String,
     pub(super) began: jiff::Timestamp,
     pub(super) data: RestoredData,
+    pub(super) is_copy: bool,
 }
 
 /// The member on this host.
@@ -28,7 +29,8 @@ pub struct HostOptions {
     pub member: MemberName,
     /// Its data directory (`etcd --data-dir`).
     pub data_dir: PathBuf,
-    /// All members with their peer URLs. If it is empty, they are those in the backup. Default: empty.
+    /// All members with their peer URLs. If it is empty, they are those in the backup; a copy then
+    /// has only this member, at `http://localhost:2380`. Default: empty.
     pub members: Vec<(MemberName, EtcdUrl)>,
     /// The user id and the group id with which etcd runs. `None` takes those of the old data. Default: `None`.
     pub owner: Option<(u32, u32)>,
@@ -37,8 +39,8 @@ pub struct HostOptions {
     pub run: Option<String>,
     /// The directory of the write-ahead log (`etcd --wal-dir`). Default: the log is in the data directory.
     pub wal_dir: Option<PathBuf>,
-    /// Allows a minority of the old members. Set this only if the other members can never start again.
-    /// Default: `false`.
+    /// Allows a minority of the old members, and makes no copy if something answers at their addresses.
+    /// Set this only if the other members can never start again. Default: `false`.
     pub others_are_gone: bool,
 }
 
@@ -88,34 +90,38 @@ impl HostOptions {
         Some(DataWarning::ClosedDirectory { directory: closed.display().to_string(), user })
     }
 
-    /// Reads the mark of a restore, and the database. Blocks.
+    /// Reads the mark of a restore, and the database. The data of another member do not count. Blocks.
     pub(super) fn own_restore(&self) -> Option<OwnRestore> {
         let token = restored_by(&self.data_dir)?;
+        if self.writer().is_some_and(|writer| writer != self.member.as_str()) {
+            return None;
+        }
         let began = token.rsplit_once('-')?.0.parse().ok()?;
+        let is_copy = self.data_dir.join(MEMBER).join(COPY_MARK).exists();
+        let above = crate::snapshot::restore::above_in(&token).unwrap_or(0);
         let data = match inspect(&self.database()) {
             // A member publishes its client URLs before it serves.
             Ok(found) if found.members.iter().all(|member| member.client_urls.is_empty()) => {
                 RestoredData::Unused
             }
-            Ok(found) if found.revision <= raised_revision(0, began) => RestoredData::Served,
+            Ok(found) if found.revision <= first_revision(above, began, is_copy) => {
+                RestoredData::Served
+            }
             _ => RestoredData::Changed,
         };
-        Some(OwnRestore { token, began, data })
+        Some(OwnRestore { token, began, data, is_copy })
+    }
+
+    /// Returns the name of the member that has written the data. Blocks.
+    fn writer(&self) -> Option<String> {
+        let member = self.data_dir.join(MEMBER);
+        let wal_dir = self.wal_dir.clone().unwrap_or_else(|| member.join("wal"));
+        name_in(&member, writer_id(&wal_dir)?)
     }
 
     /// Refuses a directory that is one level off, because etcd would go on with its old data.
     pub(super) fn check_level(&self) -> Result<(), RestoreRefusal> {
-        if self.database().exists() {
-            return Ok(());
-        }
-        let entries = fs::read_dir(&self.data_dir).into_iter().flatten().flatten();
-        let below =
-            entries.filter(|entry| !entry.file_name().to_string_lossy().starts_with(PREPARED));
-        let above =
-            std::path::absolute(&self.data_dir).ok().and_then(|own| Some(own.parent()?.to_owned()));
-        let found =
-            below.map(|entry| entry.path()).chain(above).find(|near| near.join(DATABASE).exists());
-        found.map_or(Ok(()), |found| {
+        nearby_data(&self.data_dir).map_or(Ok(()), |found| {
             Err(RestoreRefusal::OtherDirectory { data_dir: self.data_dir.clone(), found })
         })
     }

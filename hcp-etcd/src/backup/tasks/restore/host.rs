@@ -6,20 +6,27 @@ use std::path::PathBuf;
 use serde::Serialize;
 
 use super::data_dir::HostOptions;
-use super::host_run::{first_running, id_of, joins, new_run};
-use super::{Findings, RestoreRequest, RestoredData, Review, Run, Source};
+use super::host_place::{
+    missing_address, peer_url_of, place_of, running_original, serving_majority,
+};
+use super::host_run::{COPY_RUN, first_running, id_of, joins, members_of, new_run};
+use super::{Findings, HostRestored, RestoreRequest, RestoredData, Review, Run, Source};
 use crate::backup::formats::run::SharedRun;
+use crate::backup::formats::settings::members_checksum;
 use crate::backup::{
     Backup, BackupError, BackupStore, DataWarning, ImportOptions, RestoreRefusal, Survivor,
 };
 use crate::snapshot::restore::{check, restore_verified};
-use crate::snapshot::{RestoreMember, RestoreOptions, latest_revision, raised_revision};
+use crate::snapshot::{RestoreMember, RestoreOptions, latest_revision};
 use crate::topology::{EtcdUrl, MemberName};
 
 /// The plan for one host. `Display` shows it.
 ///
 /// Stop all members, and run the same program on each host. The hosts agree on the data and on the
 /// new cluster through the store, so a repeat after a kill is safe. The old data stay.
+///
+/// If a majority of the old members still answers at other addresses, the restore makes
+/// [a copy](RestoreRequest::is_copy), and the plan says so.
 ///
 /// ```no_run
 /// use hcp_etcd::backup::{BackupStore, HostOptions, HostRestore, RestoreRequest};
@@ -53,28 +60,7 @@ pub struct HostRestore {
     #[serde(skip)]
     held: RestoredData,
     is_restored: bool,
-}
-
-/// The result on one host. `Display` says what to do next.
-#[non_exhaustive]
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct HostRestored {
-    /// The member.
-    pub member: MemberName,
-    /// The id of the restore. Hosts with the same id form one cluster.
-    pub run: String,
-    /// The revision at which the cluster starts.
-    pub revision: u64,
-    /// `true` if the member had these data already, and nothing was changed.
-    pub is_repeated: bool,
-    /// `true` if etcd runs on these data already, and clients may have changed them.
-    pub is_serving: bool,
-    /// The old data. Delete them when the cluster serves.
-    pub old_data: Vec<PathBuf>,
-    /// The members that are not known to be restored. Start etcd when a host reports none.
-    pub missing: Vec<MemberName>,
-    /// The reason why the other hosts cannot learn of this restore through the store.
-    pub unshared: Option<String>,
+    is_copy: bool,
 }
 
 impl HostRestore {
@@ -84,9 +70,10 @@ impl HostRestore {
     /// [`BackupError::Refused`] with the remedy, and the errors of [`BackupStore::choose`].
     pub async fn plan(
         store: &BackupStore,
-        request: RestoreRequest,
+        mut request: RestoreRequest,
         mut host: HostOptions,
     ) -> Result<Self, BackupError> {
+        request.is_copy |= host.run.as_ref().is_some_and(|run| run.ends_with(COPY_RUN));
         host.members.sort();
         host.check_level()?;
         let options = host.clone();
@@ -96,10 +83,12 @@ impl HostRestore {
                 .filter(|own| own.token == run.token())
                 .map_or(RestoredData::Absent, |own| own.data)
         };
-        let (last_number, last) = match host.run {
-            Some(_) => (0, None),
-            None => store.last_restore(&request.cluster).await?,
+        let (last_number, last) = if host.run.is_some() || request.is_copy {
+            (0, None)
+        } else {
+            store.last_restore(&request.cluster).await?
         };
+        let last_members = last.as_ref().map(|last| last.run.members.clone());
         let held = last.as_ref().map_or(RestoredData::Absent, |last| held_of(&last.run));
         let joined = match last {
             Some(last) if Box::pin(joins(&last, store, &request, &host, held)).await? => {
@@ -109,13 +98,25 @@ impl HostRestore {
         };
         let source = Box::pin(Source::open(store, &request, joined.as_ref(), held)).await?;
         let is_joining = joined.is_some() || host.run.is_some();
-        let is_shared = host.run.is_none() && !source.backup.is_local_file();
-        let number = is_shared.then(|| last_number + u32::from(joined.is_none()));
+        let number = last_number + u32::from(joined.is_none());
+        let mut warnings = Vec::new();
+        if !is_joining && !request.is_copy && !host.others_are_gone {
+            let members = members_of(&request, &host, &source)?;
+            let clusters = old_clusters(&source, last_members);
+            if let Some(peer_urls) = original_beside(store, &request, clusters, &members).await? {
+                request.is_copy = true;
+                host.members = members;
+                warnings.push(DataWarning::OldMembersRun { peer_urls });
+            }
+        }
         // The record in the store has decided whether its own restore is over.
         let unrecorded = own.as_ref().filter(|_| held == RestoredData::Absent);
+        let mut review = Box::pin(Review::new(store, &request, &source, held)).await?;
         let run = match joined {
             Some(run) => run,
-            None => new_run(&request, &host, &source, unrecorded).await?,
+            None => {
+                new_run(&request, &host, &source, unrecorded, review.highest_revision()).await?
+            }
         };
         if run.members.iter().all(|(name, _)| *name != host.member) {
             return Err(RestoreRefusal::UnknownMember {
@@ -124,51 +125,40 @@ impl HostRestore {
             }
             .into());
         }
+        let is_shared = host.run.is_none() && !request.is_copy && !source.backup.is_local_file();
         let is_restored = held_of(&run) != RestoredData::Absent;
         // A majority may have started before the last host joins.
         let must_be_stopped =
             |name: &MemberName| !is_restored && (!is_joining || *name == host.member);
         if let Some(member) = first_running(&run, must_be_stopped).await {
-            return Err(RestoreRefusal::Running { member }.into());
+            return Err(still_running(store, &request, &source, &host.member, member).await);
         }
-        let mut review = Box::pin(Review::new(store, &request, &source, held)).await?;
-        let database = host.database();
-        let has_old_data = database.exists();
+        let (new, own) = (run.clone(), host.member.clone());
+        warnings.extend(store.blocking(move || Ok(missing_address(&new, &own))).await?);
+        warnings.extend(dropped_urls(&source, &run));
+        let revision = run.first_revision(source.snapshot.revision, request.is_copy);
+        let has_old_data = host.database().exists();
         if !is_restored {
             review.check_imports().await?;
         }
         if !is_restored && has_old_data {
-            let file = database.clone();
-            match store.blocking(move || Ok(latest_revision(&file))).await? {
-                Ok(revision)
-                    if host.run.is_some()
-                        && revision > raised_revision(source.snapshot.revision, run.began) =>
-                {
-                    return Err(RestoreRefusal::RunIsOlder { run: id_of(&run) }.into());
-                }
-                Ok(revision) => {
-                    review
-                        .check_member(
-                            Survivor { member: host.member.clone(), revision },
-                            Some(&database),
-                        )
-                        .await?;
-                }
-                Err(error) => review.not_compared(host.member.as_str(), &error),
-            }
+            let run = id_of(&run, request.is_copy);
+            review_old_data(store, &mut review, &host, run, revision).await?;
         }
         let owner = host.find_owner()?;
         review.findings.warnings.extend(host.closed_directory(owner));
+        review.findings.warnings.extend(warnings);
         let plan = Self {
             store: store.clone(),
             findings: review.findings,
             owner,
             held: held_of(&run),
+            is_copy: request.is_copy,
             request,
             host,
             source,
             run,
-            number,
+            number: is_shared.then_some(number),
             has_old_data,
             is_restored,
         };
@@ -215,10 +205,21 @@ impl HostRestore {
         let mut unshared = Box::pin(self.agree()).await?;
         let old_data = if self.is_restored { Vec::new() } else { self.replace_data().await? };
         let Self { store, request, host, run, .. } = &self;
-        let mut shared = SharedRun { run: run.clone(), done: vec![host.member.clone()] };
+        let address = self.findings.warnings.iter().find_map(|warning| match warning {
+            DataWarning::AddressElsewhere { own_member, .. } => Some(own_member),
+            _ => None,
+        });
+        let is_wrong_host = address.is_some_and(Option::is_some);
+        let (options, has_address) = (host.clone(), address.is_none());
+        let place = store.blocking(move || Ok(place_of(&options, has_address))).await?;
+        let done = if is_wrong_host { Vec::new() } else { vec![host.member.clone()] };
+        let mut shared = SharedRun::new(run.clone(), done, vec![place.clone()]);
         if let Some(number) = self.number.filter(|_| unshared.is_none()) {
             let reporting = async {
-                store.report_restored(&request.cluster, number, &host.member, run).await?;
+                if !is_wrong_host {
+                    store.report_place(&request.cluster, number, &place).await?;
+                    store.report_restored(&request.cluster, number, &host.member, run).await?;
+                }
                 store.last_restore(&request.cluster).await
             };
             match Box::pin(reporting).await {
@@ -231,20 +232,25 @@ impl HostRestore {
         }
         Ok(HostRestored {
             member: host.member.clone(),
-            run: id_of(run),
-            revision: raised_revision(self.source.snapshot.revision, run.began),
+            run: id_of(run, self.is_copy),
+            revision: run.first_revision(self.source.snapshot.revision, self.is_copy),
             is_repeated: self.is_restored,
             is_serving: matches!(self.held, RestoredData::Served | RestoredData::Changed),
             old_data,
             missing: shared.missing(),
             unshared,
+            is_copy: self.is_copy,
+            places: shared.places,
+            data: self.source.exact_choice(),
         })
     }
 
     /// Takes over the run of the host that was first. Returns the reason if the store cannot tell.
     async fn agree(&mut self) -> Result<Option<String>, BackupError> {
         let Some(number) = self.number else {
-            let why = if self.host.run.is_some() {
+            let why = if self.is_copy {
+                "a copy writes nothing to the store"
+            } else if self.host.run.is_some() {
                 "the run was given"
             } else {
                 "the data come from a file"
@@ -288,10 +294,86 @@ impl HostRestore {
             owner: host.owner,
             wal_dir: host.wal_dir.clone(),
             others_are_gone: host.others_are_gone,
+            is_copy: self.is_copy,
+            above: run.above,
             process_group: source.scratch.process_group(),
         };
         (members, options)
     }
+}
+
+/// Returns the peer URLs of an old cluster that runs beside the new `members`. Returns `None` if the
+/// newest backup has those members, because a restore onto the production is no copy.
+async fn original_beside(
+    store: &BackupStore,
+    request: &RestoreRequest,
+    clusters: Vec<Vec<EtcdUrl>>,
+    members: &[(MemberName, EtcdUrl)],
+) -> Result<Option<Vec<String>>, BackupError> {
+    let probed = members.to_vec();
+    let found = store.blocking(move || Ok(running_original(&clusters, &probed))).await?;
+    if found.is_none() {
+        return Ok(None);
+    }
+    let checksum = members_checksum(members.iter().map(|(name, url)| (name, url)));
+    let newest = Box::pin(store.newest_taken(&request.cluster, None)).await.ok().flatten();
+    Ok(found.filter(|_| newest.is_none_or(|backup| backup.members() != Some(checksum))))
+}
+
+/// Returns the refusal for a `member` that runs. It says whether `own` can be replaced instead.
+async fn still_running(
+    store: &BackupStore,
+    request: &RestoreRequest,
+    source: &Source,
+    own: &MemberName,
+    member: MemberName,
+) -> BackupError {
+    let old = if request.is_copy { Vec::new() } else { source.snapshot.members.clone() };
+    let own = own.clone();
+    match store.blocking(move || Ok(serving_majority(&old, &own))).await {
+        Ok(serving) => RestoreRefusal::Running { member, serving }.into(),
+        Err(error) => error,
+    }
+}
+
+/// Refuses if the data directory has newer data than the run with this id and first revision.
+async fn review_old_data(
+    store: &BackupStore,
+    review: &mut Review<'_>,
+    host: &HostOptions,
+    run: String,
+    first_revision: u64,
+) -> Result<(), BackupError> {
+    let database = host.database();
+    let file = database.clone();
+    match store.blocking(move || Ok(latest_revision(&file))).await? {
+        Ok(revision) if host.run.is_some() && revision > first_revision => {
+            return Err(RestoreRefusal::RunIsOlder { run }.into());
+        }
+        Ok(revision) => {
+            let survivor = Survivor { member: host.member.clone(), revision };
+            review.check_member(survivor, Some(&database)).await?;
+        }
+        Err(error) => review.not_compared(host.member.as_str(), &error),
+    }
+    Ok(())
+}
+
+/// Returns the peer URLs of the clusters that may still run: that of the data, and that of the last restore.
+fn old_clusters(source: &Source, last: Option<Vec<(MemberName, EtcdUrl)>>) -> Vec<Vec<EtcdUrl>> {
+    let mut clusters = vec![source.snapshot.members.iter().filter_map(peer_url_of).collect()];
+    clusters.extend(last.map(|members| members.into_iter().map(|(_, url)| url).collect()));
+    clusters
+}
+
+fn dropped_urls(source: &Source, run: &Run) -> Option<DataWarning> {
+    let mut peer_urls = Vec::new();
+    for old in &source.snapshot.members {
+        if run.members.iter().any(|(_, url)| peer_url_of(old).as_ref() == Some(url)) {
+            peer_urls.extend(old.peer_urls.iter().skip(1).cloned());
+        }
+    }
+    (!peer_urls.is_empty()).then_some(DataWarning::PeerUrlsDropped { peer_urls })
 }
 
 impl fmt::Display for HostRestore {
@@ -299,8 +381,9 @@ impl fmt::Display for HostRestore {
         let Self { host, source, run, owner: (user, group), .. } = self;
         writeln!(
             f,
-            "Restore {} in {}, for user {user} and group {group}.",
+            "Restore {}{} in {}, for user {user} and group {group}.",
             host.member,
+            if self.is_copy { " as a copy" } else { "" },
             host.data_dir.display()
         )?;
         writeln!(f, "data: {}", source.backup)?;
@@ -322,31 +405,9 @@ impl fmt::Display for HostRestore {
                 )?;
             }
         }
-        f.write_str(if self.has_old_data { "All later writes are lost. The old data stay in the data directory." } else { "All later writes are lost. No old data were found: make sure that etcd uses this data directory, and has no --wal-dir that you have not named." })
-    }
-}
-
-impl fmt::Display for HostRestored {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { member, run, revision, .. } = self;
-        let verb = if self.is_repeated { "was already" } else { "is" };
-        write!(f, "{member} {verb} restored, at revision {revision} in the run {run}")?;
-        self.old_data.iter().try_for_each(|path| write!(f, "\nold data: {}", path.display()))?;
-        let missing = self.missing.iter().map(MemberName::as_str).collect::<Vec<_>>().join(", ");
-        match &self.unshared {
-            _ if self.is_serving => f.write_str("\nNothing was restored now: etcd runs, and has all writes since that restore. To restore again, stop etcd on all hosts first."),
-_ if missing.is_empty() => {
-                write!(f, "\nAll members are restored. Start etcd on all hosts.\nThen take a backup: etcd serves the restored data only if that backup has at least revision {revision}.\nIf the addresses are new, give them to the clients, also to the process that takes backups.")
-            }
-            None => write!(
-                f,
-                "\nNot restored yet: {missing}. Do not start etcd until a host says that all members are restored."
-            ),
-            Some(why) => write!(
-                f,
-                "\nThe store cannot tell whether these are restored: {missing} ({why}).\n\
-                 Start etcd only when each host has printed the run {run}; hosts with another run form no cluster with this one."
-            ),
+        if self.is_copy {
+            return f.write_str("The original and the store stay unchanged. Any old data stay in the data directory.");
         }
+        f.write_str(if self.has_old_data { "All later writes are lost. The old data stay in the data directory." } else { "All later writes are lost. No old data were found: make sure that etcd uses this data directory, and has no --wal-dir that you have not named." })
     }
 }

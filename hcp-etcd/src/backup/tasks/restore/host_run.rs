@@ -6,12 +6,18 @@ use tokio::task::spawn_blocking;
 use super::data_dir::{HostOptions, OwnRestore};
 use super::joining::{Facts, RestoredData, is_under_way};
 use super::{RestoreRequest, Run, Source};
+use crate::address::answers;
 use crate::backup::formats::run::SharedRun;
 use crate::backup::{BackupError, BackupStore, RestoreRefusal};
 use crate::clock::{Clock as _, SystemClock};
-use crate::snapshot::restore::answers;
+use crate::snapshot::restore::{above_in, suffix_for};
 use crate::snapshot::{RestoreError, VerifiedSnapshot};
 use crate::topology::{EtcdUrl, MemberName};
+
+/// The end of the id of a copy's run.
+pub(super) const COPY_RUN: &str = "-copy";
+/// The peer URL of an etcd without any flags.
+const DEFAULT_PEER_URL: &str = "http://localhost:2380";
 
 /// Returns `true` if this host joins the last restore in the store.
 pub(super) async fn joins(
@@ -46,14 +52,15 @@ pub(super) async fn new_run(
     host: &HostOptions,
     source: &Source,
     own: Option<&OwnRestore>,
+    highest_revision: u64,
 ) -> Result<Run, BackupError> {
-    let members =
-        if host.members.is_empty() { members_in(&source.snapshot)? } else { host.members.clone() };
-    let run = |began| Run::new(request, source, members.clone(), began);
+    let members = members_of(request, host, source)?;
+    let run = |began, above| Run { above, ..Run::new(request, source, members.clone(), began) };
+    let run_of = |own: &OwnRestore| run(own.began, above_in(&own.token));
     let now = SystemClock.now();
-    let own = own.filter(|own| run(own.began).token() == own.token);
-    let serves_well =
-        own.is_some() && first_running(&run(now), |name| *name == host.member).await.is_some();
+    let own = own.filter(|own| run_of(own).token() == own.token && own.is_copy == request.is_copy);
+    let serves_well = own.is_some()
+        && first_running(&run(now, None), |name| *name == host.member).await.is_some();
     let is_repeat =
         |own: &OwnRestore| Facts { held: own.data, serves_well, ..Facts::default() }.is_repeat();
     if let Some(id) = &host.run {
@@ -64,12 +71,28 @@ pub(super) async fn new_run(
         if own.is_some_and(|own| Some(own.began) == began && !is_repeat(own)) {
             return Err(RestoreRefusal::RunIsOver { run: id.clone() }.into());
         }
-        let named = began.map(run).filter(|named| id_of(named) == *id);
+        let named = began.map(|began| run(began, above_in(id)));
+        let named = named.filter(|named| id_of(named, request.is_copy) == *id);
         return Ok(named.ok_or_else(|| RestoreRefusal::OtherRun { run: id.clone() })?);
     }
     let repeated =
         own.filter(|own| !request.anew && is_repeat(own) && is_under_way(own.began, now));
-    Ok(run(repeated.map_or(now, |own| own.began)))
+    Ok(repeated.map_or_else(|| run(now, None).exceeding(highest_revision), run_of))
+}
+
+/// Returns the members of a new run.
+pub(super) fn members_of(
+    request: &RestoreRequest,
+    host: &HostOptions,
+    source: &Source,
+) -> Result<Vec<(MemberName, EtcdUrl)>, RestoreError> {
+    if !host.members.is_empty() {
+        Ok(host.members.clone())
+    } else if request.is_copy {
+        Ok(vec![(host.member.clone(), DEFAULT_PEER_URL.parse()?)])
+    } else {
+        members_in(&source.snapshot)
+    }
 }
 
 /// A member that has never started has no name, and is left out.
@@ -86,9 +109,11 @@ fn members_in(snapshot: &VerifiedSnapshot) -> Result<Vec<(MemberName, EtcdUrl)>,
 }
 
 /// Returns the start of a run, and a checksum of all else that decides the new cluster.
-pub(super) fn id_of(run: &Run) -> String {
+pub(super) fn id_of(run: &Run, is_copy: bool) -> String {
     let sum = crc32c::crc32c(format!("{} {}", run.token(), run.initial_cluster()).as_bytes());
-    format!("{}-{sum:08x}", run.began.as_millisecond())
+    // A copy starts at another revision, so all its hosts must know that it is a copy.
+    let kind = if is_copy { COPY_RUN } else { "" };
+    format!("{}-{sum:08x}{}{kind}", run.began.as_millisecond(), suffix_for(run.above))
 }
 
 pub(super) async fn first_running(

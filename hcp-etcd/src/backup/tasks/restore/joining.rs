@@ -141,7 +141,7 @@ mod tests {
             ("the same command next week", 3, 0, here, 99, None),
         ] {
             let now = after(run.began, Duration::from_secs(hours * 3600));
-            let shared = SharedRun { run: run.clone(), done: names[..done].to_vec() };
+            let shared = SharedRun::new(run.clone(), names[..done].to_vec(), Vec::new());
             assert_eq!(shared.is_joined_by(&names[member], facts, now).ok(), expected, "{case}");
         }
     }

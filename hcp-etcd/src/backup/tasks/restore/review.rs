@@ -13,7 +13,9 @@ use crate::backup::history::coverage::Coverage;
 use crate::backup::history::head::Aim;
 use crate::backup::history::survey::{Reference, Surveyed};
 use crate::backup::history::survivor::{Standing, before_raise, standing_of_older};
-use crate::backup::{Backup, BackupError, BackupStore, DataWarning, RestoreRefusal, Survivor};
+use crate::backup::{
+    Backup, BackupError, BackupStore, DataWarning, Divergence, RestoreRefusal, Survivor,
+};
 use crate::snapshot::{RestoreError, alarms};
 
 /// The checks that the plans for hosts and for a `StatefulSet` share.
@@ -67,6 +69,11 @@ impl<'a> Review<'a> {
         Ok(review)
     }
 
+    /// Returns the highest revision that the store or the source has.
+    pub(crate) fn highest_revision(&self) -> u64 {
+        self.coverage.highest_revision().max(self.source.snapshot.revision)
+    }
+
     /// Refuses if a saved survivor has newer data.
     pub(crate) async fn check_imports(&mut self) -> Result<(), RestoreRefusal> {
         let imports: Vec<_> =
@@ -84,11 +91,8 @@ impl<'a> Review<'a> {
                 Ok(Standing::Survivor) => {
                     return Err(RestoreRefusal::NewerImport { backup, revision });
                 }
-                Ok(Standing::Unknown | Standing::OtherBranch) => {
-                    self.findings
-                        .warnings
-                        .push(DataWarning::OtherData { holder: backup, revision });
-                }
+                Ok(Standing::Unknown) => self.other_data(backup, revision, Divergence::Unproved),
+                Ok(Standing::OtherBranch(cause)) => self.other_data(backup, revision, cause),
                 Err(error) => self.not_compared(&backup, &error),
             }
         }
@@ -118,20 +122,17 @@ impl<'a> Review<'a> {
                 Err(error) => self.not_compared(member.member.as_str(), &error),
             }
         }
-        let warnings = &mut self.findings.warnings;
         match standing {
             Standing::Behind => {}
-            Standing::OtherBranch => warnings.push(DataWarning::OtherData {
-                holder: member.member.to_string(),
-                revision: member.revision,
-            }),
+            Standing::OtherBranch(cause) => {
+                self.other_data(member.member.to_string(), member.revision, cause);
+            }
             _ if self.request.minds_survivors() => {
                 return Err(RestoreRefusal::Survivor {
                     survivor: member,
                     revision: self.source.backup.revision,
                     is_proved: standing == Standing::Survivor,
-                    follows_older_restore: warnings
-                        .iter()
+                    follows_older_restore: (self.findings.warnings.iter())
                         .any(|it| matches!(it, DataWarning::LeftByRestore { .. })),
                 });
             }
@@ -148,6 +149,10 @@ impl<'a> Review<'a> {
         let sample = self.survey(&self.source.snapshot.path, Vec::new()).await?.sample;
         let surveyed = self.survey(database, vec![Reference::of_sample(sample.clone())]).await?;
         Ok(surveyed.has_lost(&sample))
+    }
+
+    fn other_data(&mut self, holder: String, revision: u64, cause: Divergence) {
+        self.findings.warnings.push(DataWarning::OtherData { holder, revision, cause });
     }
 
     pub(crate) fn not_compared(&mut self, holder: &str, error: &dyn fmt::Display) {

@@ -32,6 +32,7 @@ impl Recorder {
             let coverage = self.store.coverage(&self.cluster).await?;
             // Only a read after the listing has all that another recorder has stored.
             let live = self.etcd.find_member(&self.cluster).await?;
+            let coverage = coverage.for_writer(Some(live.cluster_id));
             if coverage.taken().next().is_some_and(Backup::is_encrypted)
                 && !self.store.has_recipients()
             {

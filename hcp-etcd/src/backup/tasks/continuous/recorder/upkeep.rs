@@ -22,10 +22,10 @@ impl Recorder {
         loop {
             sleep(self.period * PERIODS).await;
             let Some(cursor) = self.memory().cursor.clone() else { continue };
-            let mut coverage = Box::pin(self.store.coverage(&self.cluster)).await?;
+            let mut coverage = Box::pin(self.own_coverage()).await?;
             // A listing can miss the files that another recorder is merging.
             if !reaches(&coverage, &cursor) {
-                coverage = Box::pin(self.store.coverage(&self.cluster)).await?;
+                coverage = Box::pin(self.own_coverage()).await?;
             }
             if !reaches(&coverage, &cursor) {
                 let object = cursor.chain.directory(&self.cluster).to_string();
@@ -40,6 +40,12 @@ impl Recorder {
             self.tidy(&coverage).await;
             Box::pin(self.renew_base(&coverage, &cursor)).await;
         }
+    }
+
+    /// Returns the history of the recorded etcd, also if that etcd is a copy.
+    pub(super) async fn own_coverage(&self) -> Result<Coverage, BackupError> {
+        let own = self.memory().cursor.as_ref().and_then(|cursor| cursor.chain.cluster_id());
+        Ok(self.store.coverage(&self.cluster).await?.for_writer(own))
     }
 
     /// Segments expire only behind a newer backup.

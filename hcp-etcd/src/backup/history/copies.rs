@@ -1,0 +1,320 @@
+//! Keeps a copy of etcd apart from the original, if both are backed up under one name.
+//!
+//! A [`Coverage`] shows one of both clusters. It has the backups of the other cluster only with a
+//! mark, and neither its recordings nor its restore.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::mem::take;
+use std::time::Duration;
+
+use jiff::Timestamp;
+
+use super::coverage::Coverage;
+use crate::backup::formats::ancestry::Continuity;
+use crate::backup::formats::clock_watch::SKEW;
+use crate::backup::formats::copies::{ChosenClusters, CopyPair, CopyReason};
+use crate::backup::formats::run::Run;
+use crate::backup::{Backup, DataWarning, Loss, RestoreRefusal};
+use crate::snapshot::restore::BUMP;
+use crate::time::after;
+use crate::topology::ClusterId;
+
+/// A branch counts as alive for this long after its last stored data.
+const ALIVE: Duration = Duration::from_secs(24 * 60 * 60);
+
+/// The newest backup of a copy.
+pub(super) struct CopyEnd<'a> {
+    pub(super) backup: &'a Backup,
+    reason: CopyReason,
+}
+
+impl CopyPair {
+    /// Returns the pair for a cluster whose first backup has followed a backup of the original.
+    pub(super) fn between(original: &Backup, first: &Backup) -> Self {
+        let is_raised = first.revision >= BUMP && first.revision > original.revision;
+        Self {
+            original: original.cluster_id,
+            copy: first.cluster_id,
+            since: first.time,
+            revision: is_raised.then_some(first.revision),
+            is_declared: false,
+            is_derived: false,
+        }
+    }
+}
+
+impl Run {
+    /// Returns `true` if this backup shows that the old cluster has gone on at other addresses.
+    pub(in crate::backup) fn is_outlived_by(&self, backup: &Backup) -> bool {
+        backup.time > self.time() && self.is_beside(backup)
+    }
+
+    /// Returns `true` if the backup is of a healthy etcd at other addresses, with older revisions.
+    fn is_beside(&self, backup: &Backup) -> bool {
+        backup.revision < self.revision()
+            && backup.loss.is_none()
+            && backup.is_elsewhere_than(Some(self.members_checksum()))
+    }
+}
+
+impl Coverage {
+    /// Marks the backups of copies, and moves them to the end. Removes the marks of a loss that
+    /// version 0.1.4 has given to the original.
+    pub(super) fn sort_out_copies(&self, backups: &mut [Backup]) {
+        derive_pairs(backups);
+        let pairs = self.pairs_in(backups);
+        if pairs.is_empty() {
+            return;
+        }
+        for backup in backups.iter_mut().filter(|backup| backup.imported.is_none()) {
+            backup.copy_reason = self.judge(&pairs, backup.cluster_id, backup.time);
+        }
+        backups.sort_by_key(Backup::is_of_copy);
+        for pair in &pairs {
+            remove_false_losses(backups, pair);
+        }
+    }
+
+    /// Sets aside the recordings and the restores of copies. Call this when the backups are marked.
+    pub(super) fn set_copies_aside(&mut self) {
+        let pairs = self.pairs_in(&self.backups);
+        let (of_copies, own) = take(&mut self.chains).into_iter().partition(|chain| {
+            let end = chain.id.cluster_id().zip(chain.until());
+            end.is_some_and(|(cluster, until)| self.judge(&pairs, cluster, until).is_some())
+        });
+        self.chains = own;
+        self.chains_of_copies.extend::<Vec<_>>(of_copies);
+        let (of_copies, own) =
+            take(&mut self.restores).into_iter().partition(|run| self.is_outlived(run));
+        self.restores = own;
+        self.restores_of_copies.extend::<Vec<_>>(of_copies);
+    }
+
+    /// Returns the history as this cluster must see it, to store its own data. Returns `None` if
+    /// this coverage is that history already.
+    pub(in crate::backup) fn seen_from_copy(&self, cluster: ClusterId) -> Option<Self> {
+        self.judge(&self.pairs_in(&self.backups), cluster, Timestamp::MAX)?;
+        let Some(own) = self.backups.iter().rfind(|backup| backup.cluster_id == cluster) else {
+            return Some(self.seen_from(cluster, Vec::new()));
+        };
+        // The retention may have deleted the first backup.
+        let as_copy = own.copy_pairs().iter().filter(|pair| pair.copy == cluster);
+        let since = as_copy.map(|pair| pair.since).fold(own.time, Timestamp::min);
+        // The other cluster may have been restored since, and then has an id that no pair names.
+        let later = self.backups.iter().filter(|it| it.cluster_id != cluster && it.time > since);
+        let pairs = later.map(|other| CopyPair { since, ..CopyPair::between(other, own) });
+        let mut view = self.seen_from(cluster, pairs.collect());
+        view.restores.retain(|run| run.time() < since);
+        Some(view)
+    }
+
+    /// Does the same as [`seen_from_copy`](Self::seen_from_copy), for any cluster.
+    pub(in crate::backup) fn for_writer(self, cluster: Option<ClusterId>) -> Self {
+        cluster.and_then(|cluster| self.seen_from_copy(cluster)).unwrap_or(self)
+    }
+
+    /// Returns the history in which this cluster is the production, and the `assumed` pairs hold.
+    pub(super) fn seen_from(&self, cluster: ClusterId, assumed: Vec<CopyPair>) -> Self {
+        let mut view = Self { assumed, ..self.clone() };
+        view.chosen.choose(cluster);
+        view.chains.append(&mut view.chains_of_copies);
+        // The writer must not let the recordings of the other cluster expire.
+        view.chains.retain(|chain| chain.id.cluster_id() == Some(cluster));
+        view.restores.append(&mut view.restores_of_copies);
+        view.restores.sort_by_key(|run| Reverse(run.began));
+        let mut backups = take(&mut view.backups);
+        backups.sort_by_key(|backup| {
+            Reverse((backup.folded.is_none() && !self.is_from_future(backup), backup.time))
+        });
+        view.with_backups(backups)
+    }
+
+    /// Returns the pairs for which new data of this cluster count as those of a copy, and the reason.
+    pub(super) fn pairs_against(&self, cluster: ClusterId) -> Vec<(CopyPair, CopyReason)> {
+        let pairs = self.pairs_in(&self.backups).into_iter();
+        let judged =
+            |pair: CopyPair| Some((pair, pair.judge(cluster, Timestamp::MAX, &self.chosen)?));
+        pairs.filter_map(judged).collect()
+    }
+
+    /// Returns the record that makes this cluster the production, and decides all open pairs.
+    pub(in crate::backup) fn choosing(&self, cluster: ClusterId) -> ChosenClusters {
+        let mut chosen = self.chosen.clone();
+        chosen.choose(cluster);
+        // A restore has given the production another id than that in the pair.
+        for CopyPair { original, copy, .. } in self.pairs_in(&self.backups) {
+            if !chosen.clusters.contains(&original) && !chosen.clusters.contains(&copy) {
+                chosen.clusters.push(original);
+            }
+        }
+        chosen
+    }
+
+    /// Returns the newest backup of each copy.
+    pub(super) fn copies(&self) -> Vec<CopyEnd<'_>> {
+        let mut ends: Vec<CopyEnd<'_>> = Vec::new();
+        for backup in &self.backups {
+            if let Some(reason) = backup.copy_reason
+                && ends.iter().all(|end| end.backup.cluster_id != backup.cluster_id)
+            {
+                ends.push(CopyEnd { backup, reason });
+            }
+        }
+        ends
+    }
+
+    /// Refuses a default if the copy may be the production by now.
+    pub(super) fn check_copies(&self) -> Result<(), RestoreRefusal> {
+        let Some((original, end)) = self.last_stored() else { return Ok(()) };
+        for CopyEnd { backup, reason } in self.copies() {
+            let is_in_doubt = match reason {
+                CopyReason::Undecided => backup.time > end,
+                CopyReason::Declared => {
+                    let since = backup.copy_pairs().iter().map(|pair| pair.since).max();
+                    backup.time > after(since.map_or(end, |since| since.max(end)), ALIVE)
+                }
+                CopyReason::Rejected => false,
+            };
+            if is_in_doubt {
+                return Err(RestoreRefusal::TwoBranches {
+                    original: original.id().to_owned(),
+                    original_time: end,
+                    copy: backup.id().to_owned(),
+                    copy_time: backup.time,
+                });
+            }
+        }
+        Ok(())
+    }
+
+    /// Names each copy that is still backed up, unless a person has decided.
+    pub(super) fn living_copies(&self) -> Vec<DataWarning> {
+        let end = self.last_stored().map(|(_, end)| end);
+        let mut warnings = Vec::new();
+        for CopyEnd { backup, reason } in self.copies() {
+            if reason != CopyReason::Rejected && Some(after(backup.time, ALIVE)) > end {
+                let time = backup.time;
+                warnings.push(DataWarning::LivingCopy { backup: backup.id().to_owned(), time });
+            }
+        }
+        warnings
+    }
+
+    /// Returns the newest backup of the original, and the last time at which the store has heard of the original.
+    fn last_stored(&self) -> Option<(&Backup, Timestamp)> {
+        let newest = *self.in_order().first()?;
+        let recorded = self.stretches().first().map(|stretch| stretch.span.until);
+        let restored = self.restores.first().map(Run::time);
+        Some((newest, recorded.into_iter().chain(restored).fold(newest.time, Timestamp::max)))
+    }
+
+    fn is_outlived(&self, run: &Run) -> bool {
+        let is_recorded_later = || {
+            let mut stretches = self.stretches().into_iter();
+            stretches.any(|it| it.span.until > after(run.time(), SKEW) && run.is_beside(it.base))
+        };
+        // A later backup of the restored cluster shows that only a member was added or removed.
+        let has_own_backup = self.taken().any(|backup| backup.revision >= run.revision());
+        !has_own_backup
+            && (self.taken().any(|backup| run.is_outlived_by(backup)) || is_recorded_later())
+    }
+
+    fn pairs_in(&self, backups: &[Backup]) -> Vec<CopyPair> {
+        let stored = backups.iter().filter(|backup| backup.imported.is_none());
+        let mut pairs: Vec<CopyPair> = Vec::new();
+        for pair in stored.flat_map(Backup::copy_pairs).chain(&self.assumed) {
+            if pairs.iter().all(|known| (known.original, known.copy) != (pair.original, pair.copy))
+            {
+                pairs.push(*pair);
+            }
+        }
+        pairs
+    }
+
+    fn judge(&self, pairs: &[CopyPair], cluster: ClusterId, time: Timestamp) -> Option<CopyReason> {
+        pairs.iter().find_map(|pair| pair.judge(cluster, time, &self.chosen))
+    }
+}
+
+/// Finds the copies in the manifests of version 0.1.4, which has compared the original with its copy.
+fn derive_pairs(backups: &mut [Backup]) {
+    let mut order: Vec<_> =
+        (0..backups.len()).filter(|at| backups[*at].imported.is_none()).collect();
+    order.sort_by_key(|at| backups[*at].time);
+    for (position, &index) in order.iter().enumerate() {
+        let backup = &backups[index];
+        if backup.copies.is_some() || backup.loss.is_none() {
+            continue;
+        }
+        let earlier = || order[..position].iter().map(|at| &backups[*at]);
+        let Some(own) = earlier().rposition(|other| other.cluster_id == backup.cluster_id) else {
+            continue;
+        };
+        let mut between = earlier().skip(own);
+        let Some((own, first)) = between.next().zip(between.next()) else { continue };
+        let pair = CopyPair { is_derived: true, ..CopyPair::between(own, first) };
+        let is_known =
+            |known: &CopyPair| (known.original, known.copy) == (pair.original, pair.copy);
+        if pair.revision.is_some()
+            && backup.is_elsewhere_than(first.members())
+            && own.open_loss().is_none_or(|loss| is_false_loss(loss, own))
+            && backup.seems_to_continue(own)
+            && !backups.iter().flat_map(Backup::copy_pairs).any(is_known)
+        {
+            backups[index].copies = Some([pair].into());
+        }
+    }
+}
+
+/// Returns `true` if the loss names the revision of a restored cluster, which this etcd has never had.
+const fn is_false_loss(loss: &Loss, backup: &Backup) -> bool {
+    loss.revision.saturating_sub(backup.revision) >= BUMP / 2
+}
+
+/// The backups then count as those of an older version, whose marks are derived from their numbers.
+fn remove_false_losses(backups: &mut [Backup], pair: &CopyPair) {
+    let Some(revision) = pair.revision else { return };
+    let is_of_copy: BTreeMap<_, _> =
+        backups.iter().map(|backup| (backup.id().to_owned(), backup.is_of_copy())).collect();
+    // The retention, or a recent listing, may have left out the backup that a mark names.
+    let names_copy =
+        |loss: &Loss| is_of_copy.get(&loss.last_good).copied().unwrap_or(loss.revision >= revision);
+    let mut previous: Option<Backup> = None;
+    for backup in backups.iter_mut().rev() {
+        if backup.cluster_id != pair.original || backup.imported.is_some() {
+            continue;
+        }
+        let is_informed =
+            backup.copies.as_ref().is_some_and(|it| !it.iter().any(|it| it.is_derived));
+        let is_false = !is_informed && backup.loss.as_deref().is_some_and(names_copy);
+        if is_false && let Some(ancestry) = &mut backup.ancestry {
+            let compared = previous.as_ref().filter(|previous| {
+                ancestry.continuity == Some(Continuity::No)
+                    && ancestry.fork.as_ref().is_some_and(|fork| fork.after == previous.id())
+            });
+            // A true loss has inherited the false mark.
+            backup.loss = compared.map(|good| {
+                Box::new(good.open_loss().cloned().unwrap_or_else(|| Loss::after(good, None)))
+            });
+            if compared.is_none() {
+                ancestry.continuity = None;
+                ancestry.fork = previous.as_ref().and_then(|previous| previous.fork().cloned());
+            }
+        }
+        previous = Some(backup.clone());
+    }
+}
+
+/// Returns the times of the backups from which a reader derives a pair. They must stay until a manifest stores the pair.
+pub(super) fn evidence_of_pairs(backups: &[Backup]) -> Vec<std::ops::RangeInclusive<Timestamp>> {
+    let mut times = Vec::new();
+    for holder in backups {
+        for pair in holder.copy_pairs().iter().filter(|pair| pair.is_derived) {
+            let own = backups.iter().filter(|backup| backup.cluster_id == pair.original);
+            let before = own.map(|backup| backup.time).filter(|time| *time < pair.since).max();
+            times.push(before.unwrap_or(pair.since)..=holder.time);
+        }
+    }
+    times
+}

@@ -1,0 +1,65 @@
+//! [`Verification`]: reads all that a store has of one cluster.
+
+use super::BackupStore;
+use crate::backup::{Backup, BackupError, Checked, Flawed, Listing, Recorded, SegmentCheck};
+
+/// The findings of [`BackupStore::verify_all`]. Only [`is_whole`](Self::is_whole) means that all is well.
+#[non_exhaustive]
+#[derive(Debug, Default)]
+pub struct Verification {
+    /// The backups that are unaltered.
+    pub good: Vec<Checked>,
+    /// The backups that are damaged or could not be read, each with its error.
+    pub failed: Vec<(Backup, BackupError)>,
+    /// The entries that cannot be trusted.
+    pub flawed: Vec<Flawed>,
+    /// The spans of the recording, and its files that cannot be used.
+    pub recorded: Recorded,
+    /// The damaged segments, and the unproved seams.
+    pub segments: SegmentCheck,
+}
+
+impl Verification {
+    /// Returns `true` if there is a good backup, and no file is damaged, flawed, missing or unread.
+    #[must_use]
+    pub fn is_whole(&self) -> bool {
+        !self.good.is_empty()
+            && self.failed.is_empty()
+            && self.flawed.is_empty()
+            && self.segments.damage.is_empty()
+            && self.recorded.is_whole()
+    }
+}
+
+impl BackupStore {
+    /// Reads all backups and all segments of a cluster to their ends. Goes on after a bad file, so
+    /// that the result names all good backups. Needs no disk and no etcd.
+    ///
+    /// # Errors
+    /// [`BackupError::Config`] if the store has nothing under this name, because an empty result
+    /// would look like success. [`BackupError::Store`] if the store cannot list its files.
+    pub async fn verify_all(&self, cluster: &str) -> Result<Verification, BackupError> {
+        let Listing { backups, flawed, .. } = self.listing(cluster).await?;
+        if backups.is_empty() && flawed.is_empty() {
+            let problem = format!("it has no backup of {cluster}, so nothing was verified");
+            return Err(BackupError::Config(problem));
+        }
+        let mut verification = self.verify_each(&backups).await;
+        verification.flawed = flawed;
+        verification.segments = self.verify_segments(cluster).await?;
+        verification.recorded = self.recorded(cluster, &backups).await?;
+        Ok(verification)
+    }
+
+    /// Does the same as [`verify_all`](Self::verify_all) for these backups alone, without segments.
+    pub async fn verify_each(&self, backups: &[Backup]) -> Verification {
+        let mut verification = Verification::default();
+        for backup in backups {
+            match Box::pin(self.check(backup)).await {
+                Ok(checked) => verification.good.push(checked),
+                Err(error) => verification.failed.push((backup.clone(), error)),
+            }
+        }
+        verification
+    }
+}

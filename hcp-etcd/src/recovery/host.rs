@@ -1,0 +1,14 @@
+//! Replaces the member on this host, for an etcd under systemd, kubeadm or any other supervisor.
+
+mod error;
+mod files;
+mod member;
+mod replacement;
+mod seat;
+mod settings;
+mod workspace;
+
+pub use self::error::ReplacementError;
+pub use self::member::HostMember;
+pub use self::replacement::HostReplacement;
+pub use self::settings::JoinSettings;
