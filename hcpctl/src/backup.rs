@@ -36,7 +36,7 @@ use crate::objects::{Diff, Get, History};
 use crate::output::{Output, lines, note};
 use crate::progress::{Bar, during};
 use crate::selection::{Answer, Selection};
-use crate::store::{Store, compare_settings, find_or_fold, with_programs};
+use crate::store::{Store, compare_settings, find_or_fold, list_command, with_programs};
 
 #[derive(clap::Subcommand)]
 pub(crate) enum Command {
@@ -61,6 +61,9 @@ pub(crate) enum Command {
         store: Store,
     },
     /// List the backups of a cluster with their ids, the newest first
+    ///
+    /// Without CLUSTER, list the names in the store.
+    #[command(mut_group("Selection", |group| group.required(false)))]
     List {
         #[command(flatten)]
         clusters: Selection,
@@ -99,9 +102,9 @@ pub(crate) enum Command {
     Delete(Delete),
     /// Delete the backups that the retention does not keep
     Prune(Prune),
-    /// Accept that etcd has lost data, so that its newest backup is the default again
+    /// Accept a loss of data, or say which of two etcd clusters with one name is the production
     Accept(Accept),
-    /// List or print the objects in a backup
+    /// List or print the objects in a backup, or print the value of a key
     Get(Get),
     /// Compare the objects in two backups
     Diff(Diff),
@@ -173,6 +176,9 @@ impl Command {
             }
             Self::List { clusters, store } => {
                 let store = store.read()?;
+                if !clusters.is_given() {
+                    return list_names(&store, output).await;
+                }
                 let list = async |cluster: &str| list(&store, cluster, &clusters, kube).await;
                 each_stored(&clusters, &store, kube, output, list).await
             }
@@ -245,6 +251,15 @@ impl Save {
         note(format!("next, with the --identity-file of the store if it is encrypted: {restore}"));
         Ok(())
     }
+}
+
+async fn list_names(store: &BackupStore, output: Output) -> Result<Exit> {
+    let names = store.clusters().await?;
+    output.either(lines(names.iter().map(|name| Printable::new(name))), &names)?;
+    if names.is_empty() {
+        note("the store has no backup under a name of one or two parts");
+    }
+    Ok(Exit::Done)
 }
 
 async fn list(
@@ -329,12 +344,22 @@ async fn take_any(client: &Client, name: &str, store: &BackupStore) -> Result<An
 
 /// A scheduled job may discard the result, and keep only these lines.
 fn warn_of_loss(backup: &Backup) {
-    let loss = backup.open_loss().map(ToString::to_string);
-    if let Some(loss) = loss.or_else(|| backup.open_deletion().map(ToString::to_string)) {
-        let cluster = Printable::new(&backup.cluster);
+    let cluster = Printable::new(&backup.cluster);
+    let accept = ShellCommand::new("hcpctl backup accept").arg(&backup.cluster);
+    if backup.is_of_copy() {
         note(format!(
-            "warning: {loss}\n  hint: restore {cluster} with --at last-good, or run `{}`",
-            ShellCommand::new("hcpctl backup accept").arg(&backup.cluster)
+            "warning: this etcd is a copy of {cluster}, so no default chooses its backups; back it up under another name\n  \
+             hint: if this etcd is the production by now, run `{}`",
+            accept.flag("--backup", backup.id())
+        ));
+    } else if let Some(loss) = backup.open_loss() {
+        note(format!(
+            "warning: {loss}\n  hint: to see the data from before the loss, run `{}`\n  hint: to keep the present data, run `{accept}`",
+            list_command(&backup.cluster)
+        ));
+    } else if let Some(deletion) = backup.open_deletion() {
+        note(format!(
+            "warning: {deletion}\n  hint: restore {cluster} with --at last-good, or run `{accept}`"
         ));
     }
 }

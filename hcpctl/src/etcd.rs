@@ -4,6 +4,7 @@ mod accept;
 mod maintain;
 mod next;
 mod protect;
+pub(crate) mod replace;
 mod restore;
 mod status;
 pub(crate) mod target;
@@ -24,6 +25,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::cluster::Kube;
 use crate::consent::Consent;
+use crate::endpoints::Endpoints;
 use crate::events::Events;
 use crate::exit::{Exit, causes};
 use crate::output::{Output, lines, note};
@@ -31,11 +33,13 @@ use crate::progress::{Bar, fitted};
 use crate::time::duration;
 
 use self::next::Subject;
+use self::replace::OnHost;
 use self::target::Target;
 
 pub(crate) const RESUME: &str =
     "stopped members stay down; to resume, run the same command again without --anew";
 const SNAPSHOTS: &str = "hcp-snapshots";
+const HOSTS_HEADING: &str = "On hosts";
 /// The time that a repair gets after it has waited for the member.
 const PATIENCE: Duration = Duration::from_secs(30 * 60);
 
@@ -44,7 +48,9 @@ pub(crate) enum Command {
     /// Show each member, and what a repair would do
     Status(status::Status),
     /// Restart or replace failed members, until etcd is proved to be healthy
-    Repair(Repair),
+    ///
+    /// With --endpoints, run the command on the host of the failed member, and name that member with --member and --data-dir.
+    Repair(Box<Repair>),
     /// Declare that the serving members have the right data, for example after a restore by hand
     Accept(accept::Accept),
     /// Clear a NOSPACE alarm, or defragment members that have much free space
@@ -56,9 +62,15 @@ pub(crate) enum Command {
 }
 
 #[derive(clap::Args)]
+#[command(mut_arg("cluster", |cluster| cluster.required_unless_present_any(["endpoints", "member"])))]
+#[command(mut_arg("endpoints", |flag| flag.conflicts_with_all(["cluster", "statefulset"])))]
 pub(crate) struct Repair {
     #[command(flatten)]
     target: Target,
+    #[command(flatten)]
+    endpoints: Endpoints,
+    #[command(flatten)]
+    host: OnHost,
     /// The time that a failed member gets before it is replaced
     #[arg(long, default_value = "30m", value_name = "DURATION", value_parser = duration)]
     replace_after: Duration,
@@ -91,6 +103,16 @@ impl Command {
 
 impl Repair {
     async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+        if !self.target.is_given() {
+            let place = &self.target.place;
+            place.check_unused()?;
+            let client = self.endpoints.or_variables(false).connect(&place.credentials).await?;
+            let client = client.ok_or_else(|| {
+                Exit::Usage.because("--member needs --endpoints with a member that still serves")
+            })?;
+            let replacing = self.host.replace(&client, &self.directory, &self.consent, output);
+            return Box::pin(replacing).await;
+        }
         let (management, etcd, subject) = self.target.find(kube).await?;
         let obstacles = etcd.repair_obstacles().await?;
         if !obstacles.is_empty() {

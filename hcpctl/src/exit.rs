@@ -9,6 +9,7 @@ use hcp::core::pause::PauseError;
 use hcp::core::{Severity, ShellCommand, redact};
 use hcp::etcd::backup::BackupError;
 use hcp::etcd::kube::SetRestoreError;
+use hcp::etcd::recovery::ReplacementError;
 use hcp::runbooks::{RunbookError, Stopped};
 
 use crate::hints::{backup_error, of_plain_restore, with_hints};
@@ -112,6 +113,9 @@ pub(crate) fn report(error: &Error, selected: Option<&str>) -> Exit {
     if let Some(SetRestoreError::CannotStart { .. } | SetRestoreError::SetDeleted { .. }) =
         error.downcast_ref()
     {
+        return Exit::Refused;
+    }
+    if error.downcast_ref().is_some_and(ReplacementError::is_refusal) {
         return Exit::Refused;
     }
     // As for the commands that read a backup.

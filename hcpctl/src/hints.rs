@@ -4,13 +4,16 @@ use std::fmt;
 
 use hcp::NextAction;
 use hcp::core::ShellCommand;
-use hcp::etcd::backup::{BackupError, RestoreRefusal};
+use hcp::etcd::backup::{BackupError, Loss, RestoreRefusal};
 use hcp::etcd::kube::SetRestoreError;
+use hcp::etcd::recovery::ReplacementError;
 use hcp::etcd::snapshot::RestoreError;
 
+use crate::etcd::replace::{hints_for, replace_command};
 use crate::invocation;
 
 const ACCEPT_LOSS: &str = "to keep the present data instead, run `hcpctl backup accept <CLUSTER>`";
+const NAME_LOG: &str = "to name the directory of the log, add --wal-dir DIRECTORY";
 const SAVE_SURVIVOR: &str = "to make a backup of the surviving member, add --save-survivor";
 const IGNORE_SURVIVOR: &str = "to restore the older data, add --ignore-survivor";
 
@@ -53,6 +56,9 @@ pub(crate) fn backup_error(error: &anyhow::Error) -> Option<&BackupError> {
 
 /// Returns the flags that answer a refusal of `hcp-etcd`, or `None` for any other error.
 pub(crate) fn of_plain_restore(error: &anyhow::Error) -> Option<Vec<String>> {
+    if let Some(error) = error.downcast_ref() {
+        return Some(of_replacement(error));
+    }
     match error.downcast_ref() {
         Some(SetRestoreError::CannotStart { .. }) => return Some(Vec::new()),
         Some(SetRestoreError::SetDeleted { .. }) => {
@@ -61,23 +67,76 @@ pub(crate) fn of_plain_restore(error: &anyhow::Error) -> Option<Vec<String>> {
         _ => {}
     }
     let hint = match backup_error(error)? {
-        BackupError::DataLost(_) => {
-            let last_good = with_switches("--at last-good", &["at"]);
-            return Some(vec![
-                format!("to use the newest data from before the loss, {last_good}"),
-                ACCEPT_LOSS.to_owned(),
-            ]);
-        }
+        BackupError::DataLost(loss) => return Some(of_loss(loss)),
         BackupError::Restore(RestoreError::Minority { .. }) => {
             "if the other members can never start again, add --others-are-gone"
         }
-        BackupError::Restore(RestoreError::LogElsewhere { .. }) => {
-            "to name the directory of the log, add --wal-dir DIRECTORY"
-        }
+        BackupError::Restore(RestoreError::LogElsewhere { .. }) => NAME_LOG,
         BackupError::Refused(refusal) => return Some(of_refusal(refusal)),
         _ => return None,
     };
     Some(vec![hint.to_owned()])
+}
+
+fn of_loss(loss: &Loss) -> Vec<String> {
+    let last_good = with_switches("--at last-good", &["at"]);
+    let Some(earlier) = &loss.earlier_deletion else {
+        let before_loss = format!("to use the newest data from before the loss, {last_good}");
+        return vec![before_loss, ACCEPT_LOSS.to_owned()];
+    };
+    let exact = match earlier.moment {
+        Some(moment) => ShellCommand::new("").flag("--at", moment),
+        None => ShellCommand::new("").flag("--backup", &earlier.backup),
+    };
+    vec![
+        format!("to use the newest data from before the loss, {}", with_flags(exact, &["at"])),
+        format!(
+            "to go back before the mass deletion, to revision {}, and to drop all later writes, {last_good}",
+            earlier.deletion.revision
+        ),
+        ACCEPT_LOSS.to_owned(),
+    ]
+}
+
+fn of_replacement(error: &ReplacementError) -> Vec<String> {
+    let hint = match error {
+        ReplacementError::Refused(plan) => return hints_for(&plan.reasons),
+        ReplacementError::NoQuorum { .. } => "for a restore, stop etcd on all hosts, and on each host run `hcpctl etcd restore <NAME in the store> --member <NAME> --data-dir <DIRECTORY>`".to_owned(),
+        ReplacementError::UnknownMember { .. } | ReplacementError::OtherHost { .. } => {
+            "to name the peer URL of the member on this host, add --peer-url URL".to_owned()
+        }
+        ReplacementError::OtherDirectory { found, .. } => {
+            let directory = ShellCommand::new("").flag("--data-dir", found.display());
+            format!("to use that directory, {}", with_flags(directory, &["data_dir"]))
+        }
+        ReplacementError::LogElsewhere { .. } => NAME_LOG.to_owned(),
+        ReplacementError::Recovery(_) => "to resume, run the same command again".to_owned(),
+        _ => return Vec::new(),
+    };
+    vec![hint]
+}
+
+/// Returns the command that replaces the member which the caller wants to restore.
+fn replace_instead(serving: &[String]) -> ShellCommand {
+    let mut command = replace_command(serving);
+    for (id, flag) in [("member", "--member"), ("data_dir", "--data-dir"), ("wal_dir", "--wal-dir")]
+    {
+        if let Some(value) = invocation::value_of(id) {
+            command = command.flag(flag, value);
+        }
+    }
+    if serving.iter().any(|url| url.starts_with("https")) {
+        for flag in ["--cacert", "--cert", "--key"] {
+            command = command.arg(flag).placeholder("FILE");
+        }
+    }
+    command
+}
+
+pub(crate) fn accept_branch(backup: &str) -> ShellCommand {
+    ShellCommand::new("hcpctl backup accept")
+        .placeholder(invocation::CLUSTER)
+        .flag("--backup", backup)
 }
 
 fn of_refusal(refusal: &RestoreRefusal) -> Vec<String> {
@@ -94,6 +153,24 @@ fn of_refusal(refusal: &RestoreRefusal) -> Vec<String> {
         RestoreRefusal::NewerImport { backup, .. } => {
             let named = format!("to restore the import, {}", restore_anew(backup));
             return vec![named, IGNORE_SURVIVOR.to_owned()];
+        }
+        RestoreRefusal::Running { serving, .. } if !serving.is_empty() => {
+            format!("to replace only this member, run `{}`", replace_instead(serving))
+        }
+        RestoreRefusal::Running { .. } if invocation::has_any(&["copy"]) => {
+            "to give the copy a free address, add --initial-cluster NAME=PEER-URL".to_owned()
+        }
+        RestoreRefusal::TwoBranches { original, copy, .. } => {
+            return vec![
+                format!("if the original is the production, run `{}`", accept_branch(original)),
+                format!("if the copy is the production, run `{}`", accept_branch(copy)),
+            ];
+        }
+        RestoreRefusal::IntactSnapshot { .. } => {
+            return vec![
+                "to keep its data, decrypt it with age if needed, and run `hcpctl backup import <CLUSTER> <FILE> --time <TIME>`".to_owned(),
+                "to delete it, add --even-if-intact".to_owned(),
+            ];
         }
         RestoreRefusal::OtherDirectory { found, .. } => {
             let directory = ShellCommand::new("").flag("--data-dir", found.display());
@@ -190,8 +267,13 @@ fn hint(action: NextAction) -> Option<String> {
         NextAction::GiveIdentity => "to give the private key, add --identity-file FILE",
         NextAction::GiveSigningKey => "to give the signing key, add --signing-key-file FILE",
         NextAction::LogInAgain => "log in again, and repeat the command",
+        NextAction::NameSavedKey
+            if invocation::has_any(&["endpoints", "statefulset", "member"]) =>
+        {
+            "to name a saved key, add --saved-key NAME"
+        }
         NextAction::NameSavedKey => {
-            "to name a saved key, add --saved-key NAME; `backup take --whole` saves it with the backup"
+            "to name a saved key, add --saved-key NAME; for a hosted cluster, `backup take --whole` saves the key with the backup"
         }
         NextAction::NamePrograms => {
             "to name the directory of etcd and etcdutl, add --programs DIRECTORY"
@@ -200,7 +282,9 @@ fn hint(action: NextAction) -> Option<String> {
         NextAction::RaiseImportLimit => "to raise the limit, add --size-limit BYTES",
         NextAction::AcceptRisk => "to accept a risk, add --accept-risk NAME",
         NextAction::NameRelease => "to name an intermediate release, add --via VERSION=IMAGE",
-        NextAction::NamePrefix => "to name the prefix, add --etcd-prefix /PREFIX",
+        NextAction::NamePrefix => {
+            "to name the prefix, add --etcd-prefix /PREFIX; for a plain key, use `backup get` with --etcd-key KEY"
+        }
         NextAction::ShowSecrets => "to show the values of Secrets, add --show-secrets",
         NextAction::GiveEncryptionKey | NextAction::SupplyKey => {
             "to give the encryption key, add --key-file FILE"

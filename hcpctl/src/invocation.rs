@@ -66,6 +66,11 @@ pub(crate) fn without(ids: &[&str]) -> ShellCommand {
     command
 }
 
+/// Returns the first value that the caller has given to the argument with this id.
+pub(crate) fn value_of(id: &str) -> Option<&'static str> {
+    Invocation::current()?.value(id)
+}
+
 /// Returns `true` if the caller has given an argument with one of these ids.
 pub(crate) fn has_any(ids: &[&str]) -> bool {
     Invocation::current().is_some_and(|invocation| ids.iter().any(|id| invocation.has(id)))

@@ -2,7 +2,8 @@
 
 use std::path::PathBuf;
 
-use anyhow::Result;
+use anyhow::{Context as _, Result};
+use hcp::core::ShellCommand;
 use hcp::etcd::backup::{Backup, BackupStore, Moment};
 use hcp::objects::{Keys, Namespace, Objects, Selector, before_deletion, history_below};
 use serde_json::json;
@@ -10,7 +11,8 @@ use serde_json::json;
 use crate::cluster::Kube;
 use crate::exit::Exit;
 use crate::hints::with_hints;
-use crate::output::{Output, lines, note};
+use crate::invocation::CLUSTER;
+use crate::output::{Output, lines, note, print_bytes};
 use crate::progress::during;
 use crate::store::Store;
 
@@ -25,6 +27,9 @@ pub(crate) struct Get {
     /// Print the form that `kubectl apply` accepts; with only -n, for the whole namespace
     #[arg(long)]
     for_apply: bool,
+    /// Print the value of this key as etcd has stored it, for an etcd without Kubernetes
+    #[arg(long, value_name = "KEY", conflicts_with_all = ["object", "for_apply", "etcd_prefix", "key_file"])]
+    etcd_key: Option<String>,
     #[command(flatten)]
     source: Source,
 }
@@ -83,6 +88,9 @@ struct Tenant {
 
 impl Get {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<()> {
+        if let Some(key) = &self.etcd_key {
+            return Box::pin(self.print_value(key, output)).await;
+        }
         let selector = selector(self.source.object.as_deref(), kube);
         let namespace =
             selector.namespace.as_ref().filter(|_| self.for_apply && selector.resource.is_none());
@@ -108,6 +116,27 @@ impl Get {
             note(with_hints(format!("note: {remark}"), remark.next_action().as_slice()));
         }
         output.document(object.to_yaml()?, &object.content)
+    }
+
+    /// Prints the exact bytes, so that `etcdctl put KEY` can read them.
+    async fn print_value(&self, key: &str, output: Output) -> Result<()> {
+        output.only_text()?;
+        // Nobody can hide the values inside the bytes of a Secret.
+        if key.contains("/secrets/") && !self.source.show_secrets {
+            return Err(
+                Exit::Usage.because("this key may be a Secret; to print it, add --show-secrets")
+            );
+        }
+        let (store, backup) = self.source.find(self.backup.as_deref(), self.at).await?;
+        note(&backup);
+        let entries = during("downloading", Box::pin(store.read(&backup, key))).await?;
+        let value = entries.into_iter().find(|(name, _)| name == key.as_bytes());
+        let (_, value) = value.with_context(|| {
+            let history = ShellCommand::new("hcpctl backup history").placeholder(CLUSTER);
+            let history = history.flag("--key-prefix", key);
+            format!("these data have no key {key:?}; to find an earlier moment, run `{history}`")
+        })?;
+        print_bytes(&value)
     }
 }
 

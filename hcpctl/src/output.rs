@@ -75,7 +75,13 @@ fn json_for_reader(mut json: &str) -> Result<String> {
 pub(crate) fn print(text: impl Display) -> Result<()> {
     let text = text.to_string();
     let end = if text.is_empty() || text.ends_with('\n') { "" } else { "\n" };
-    match write!(io::stdout(), "{text}{end}") {
+    print_bytes((text + end).as_bytes())
+}
+
+/// Prints bytes unchanged, and adds no line break.
+pub(crate) fn print_bytes(bytes: &[u8]) -> Result<()> {
+    let mut stdout = io::stdout().lock();
+    match stdout.write_all(bytes).and_then(|()| stdout.flush()) {
         Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(()),
         other => other.context("cannot write to standard output"),
     }

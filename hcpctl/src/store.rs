@@ -243,6 +243,13 @@ pub(crate) async fn compare_settings(store: &BackupStore, cluster: &str) {
 async fn newest(store: &BackupStore, cluster: &str) -> Result<Option<Backup>> {
     let listing = store.listing(cluster).await?;
     let Some(backup) = listing.newest()? else { return Ok(None) };
+    if let Some(copy) = listing.backups.iter().find(|it| it.is_of_copy() && it.time > backup.time) {
+        note(format!(
+            "warning: this uses the backup {} of the original; a copy of that etcd has the newer backup {}",
+            backup.id(),
+            copy.id()
+        ));
+    }
     let spans = store.recorded(cluster, &listing.backups).await?.spans;
     if let Some(span) = spans.first().filter(|span| span.last_revision > backup.revision) {
         note(format!(

@@ -6,6 +6,7 @@ mod bad_days;
 mod chart;
 mod layouts;
 mod repair;
+mod replacement;
 mod restore;
 mod set_days;
 mod unfinished;

@@ -1,6 +1,6 @@
 //! `hcpctl backup prune` and `hcpctl backup accept`
 
-use anyhow::{Result, ensure};
+use anyhow::{Context as _, Result, ensure};
 use hcp::etcd::backup::{Backup, BackupStore, Listing};
 use serde_json::json;
 
@@ -11,7 +11,7 @@ use crate::exit::Exit;
 use crate::output::{Output, note};
 use crate::progress::during;
 use crate::retention::Keep;
-use crate::store::Store;
+use crate::store::{Store, list_command};
 
 #[derive(clap::Args)]
 pub(crate) struct Prune {
@@ -29,6 +29,9 @@ pub(crate) struct Prune {
 pub(crate) struct Accept {
     /// The cluster's name in the store, such as NAMESPACE/NAME
     cluster: String,
+    /// Instead of accepting a loss, declare that the etcd of this backup is the production, and no copy
+    #[arg(long, value_name = "ID")]
+    backup: Option<String>,
     #[command(flatten)]
     consent: Consent,
     #[command(flatten)]
@@ -66,6 +69,9 @@ impl Accept {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
         let (store, cluster) = (self.store.open()?, kube.stored_name(&self.cluster)?);
         let backups = listing(&store, &cluster).await?.backups;
+        if let Some(id) = &self.backup {
+            return self.accept_branch(&store, &backups, id, output).await;
+        }
         let newest = backups.iter().find(|backup| backup.imported.is_none());
         let loss = newest.and_then(Backup::open_loss);
         let effect = match newest
@@ -85,6 +91,32 @@ impl Accept {
         if self.consent.agree(plan, &json, output).await? {
             store.accept_loss(&cluster).await?;
             output.either(format!("the present state of {cluster} is accepted"), &json)?;
+        }
+        Ok(Exit::Done)
+    }
+}
+
+impl Accept {
+    async fn accept_branch(
+        &self,
+        store: &BackupStore,
+        backups: &[Backup],
+        id: &str,
+        output: Output,
+    ) -> Result<Exit> {
+        let found = backups.iter().find(|backup| backup.id() == id && backup.imported.is_none());
+        let backup = found.with_context(|| {
+            let list = list_command(&self.cluster);
+            format!("the store has no backup {id:?} of a running etcd; see `{list}`")
+        })?;
+        let plan = format!(
+            "Declare that the etcd of this backup is the production. Restores then choose its data, and any other etcd with this name counts as a copy:\n{backup}"
+        );
+        let json = json!({ "cluster": backup.cluster, "cluster_id": backup.cluster_id });
+        if self.consent.agree(plan, &json, output).await? {
+            store.accept_branch(backup).await?;
+            output
+                .either(format!("etcd cluster {} is the production", backup.cluster_id), &json)?;
         }
         Ok(Exit::Done)
     }

@@ -1,10 +1,10 @@
 //! `hcpctl backup verify` and `hcpctl backup delete`
 
 use anyhow::{Error, Result, ensure};
+use hcp::core::Printable;
 use hcp::core::api::HostedCluster;
 use hcp::core::pause::{MARKER_ANNOTATION, Marker};
-use hcp::core::{Printable, ShellCommand};
-use hcp::etcd::backup::{Backup, BackupError, BackupStore, Flaw, Flawed, Listing, SegmentCheck};
+use hcp::etcd::backup::{Backup, BackupError, BackupStore, Verification};
 use hcp::events::Reason;
 use hcp::runbooks::is_runbook;
 use kube::{Api, ResourceExt as _};
@@ -63,41 +63,24 @@ impl Verify {
         each_stored(&self.clusters, &store, kube, output, verify).await
     }
 
-    /// Goes on after a bad backup, so that the answer names all good ones.
     async fn verify(&self, store: &BackupStore, cluster: &str) -> Result<Answer> {
-        let Listing { backups, flawed, .. } = match &self.backup {
-            None => store.listing(cluster).await?,
+        let verification = match &self.backup {
+            None => Box::pin(store.verify_all(cluster)).await?,
             Some(id) => {
-                let mut only = Listing::default();
-                only.backups.push(find(store, cluster, Some(id)).await.map_err(as_finding)?);
-                only
+                let backup = find(store, cluster, Some(id)).await.map_err(as_finding)?;
+                store.verify_each(&[backup]).await
             }
         };
-        ensure!(
-            backups.len() + flawed.len() > 0,
-            "the store has no backup of {cluster}, so nothing was verified"
-        );
-        let (mut good, mut failed, mut exit) =
-            (Vec::new(), Vec::new(), Exit::refused_unless(flawed.is_empty()));
-        for backup in &backups {
-            match Box::pin(store.check(backup)).await {
-                Ok(checked) => good.push(checked),
-                Err(error) => {
-                    exit = exit.max(if is_damage(&error) { Exit::Refused } else { Exit::Failed });
-                    failed.push((backup.id(), causes(&error).join(": ")));
-                }
-            }
-        }
-        let (mut spans, mut seams) = (Vec::new(), Vec::new());
-        if self.backup.is_none() {
-            let SegmentCheck { damage, unproved_seams, .. } =
-                store.verify_segments(cluster).await?;
-            let recorded = store.recorded(cluster, &backups).await?;
-            exit = exit.max(Exit::refused_unless(damage.is_empty() && recorded.is_whole()));
-            failed.extend(recorded.unusable.iter().map(|files| ("segments", files.to_string())));
-            (spans, seams) = (recorded.spans, unproved_seams);
-            failed.extend(damage.iter().map(|error| ("segments", error.to_string())));
-        }
+        let is_unread = verification.failed.iter().any(|(_, error)| !is_damage(error));
+        let exit =
+            if is_unread { Exit::Failed } else { Exit::refused_unless(verification.is_whole()) };
+        let Verification { good, failed, flawed, recorded, segments, .. } = &verification;
+        let mut failed: Vec<_> =
+            failed.iter().map(|(backup, error)| (backup.id(), causes(error).join(": "))).collect();
+        failed.extend(recorded.unusable.iter().map(|files| ("segments", files.to_string())));
+        failed.extend(segments.damage.iter().map(|error| ("segments", error.to_string())));
+        let spans = &recorded.spans;
+        let seams = &segments.unproved_seams;
         let bad = failed.iter().map(|(id, why)| format!("{}  FAILED: {why}", Printable::new(id)));
         let warnings = flawed.iter().map(|entry| format!("warning: {entry}"));
         let warnings = warnings.chain(seams.iter().map(|seam| format!("warning: {seam}")));
@@ -150,13 +133,14 @@ impl Delete {
             self.backup,
             list_command(&cluster)
         );
-        let Listing { mut backups, flawed, .. } = store.listing(&cluster).await?;
+        if !self.even_if_intact {
+            store.check_deletion(&cluster, &self.backup).await?;
+        }
+        let mut backups = store.listing(&cluster).await?.backups;
         let is_named = |backup: &Backup| files.iter().any(|file| file.ends_with(&backup.file));
         let what = if let Some(index) = backups.iter().position(is_named) {
             backups.remove(index).to_string()
         } else {
-            let entry = flawed.iter().find(|entry| files.contains(&entry.manifest));
-            self.spare_snapshot(&files, entry, &cluster)?;
             let names = lines(files.iter().map(|file| format!("  {}", Printable::new(file))));
             format!("these files:\n{names}")
         };
@@ -176,7 +160,11 @@ impl Delete {
         let plan = format!("Delete {what}\n{left}{runs}");
         let json = json!({ "cluster": cluster, "files": files });
         if self.consent.agree(plan, &json, output).await? {
-            store.delete_files_of(&cluster, &self.backup).await?;
+            if self.even_if_intact {
+                store.delete_files_of(&cluster, &self.backup).await?;
+            } else {
+                store.delete_entry(&cluster, &self.backup).await?;
+            }
             output.either(format!("{} is deleted", Printable::new(&self.backup)), &json)?;
             self.record(kube, &cluster).await;
         }
@@ -196,32 +184,5 @@ impl Delete {
             }
             Err(_) => note("note: no Event was written, because there is no usable kubeconfig"),
         }
-    }
-
-    /// A bad manifest or signature says nothing about the snapshot, which may have the newest data that exist.
-    fn spare_snapshot(
-        &self,
-        files: &[String],
-        entry: Option<&Flawed>,
-        cluster: &str,
-    ) -> Result<()> {
-        let is_cut = entry.is_some_and(|entry| entry.flaw == Flaw::SnapshotLost);
-        let mut snapshots = files
-            .iter()
-            .filter(|file| file.rsplit('/').next().is_some_and(|name| name.contains(".db")));
-        let Some(snapshot) = snapshots.next().filter(|_| !is_cut && !self.even_if_intact) else {
-            return Ok(());
-        };
-        Err(Exit::Refused.because(format!(
-            "the snapshot {} may be intact, so nothing was deleted\n  \
-             hint: to keep its data, decrypt it with age if needed, and run `{}`\n  \
-             hint: to delete it, add --even-if-intact",
-            Printable::new(snapshot),
-            ShellCommand::new("hcpctl backup import")
-                .arg(cluster)
-                .placeholder("FILE")
-                .arg("--time")
-                .placeholder("TIME")
-        )))
     }
 }

@@ -1,17 +1,18 @@
 //! `hcpctl etcd restore`
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Result, bail};
 use hcp::core::ShellCommand;
 use hcp::etcd::backup::{
-    Backup, BackupStore, DataChoice, HostOptions, HostRestore, Moment, RestoreRequest,
+    Backup, BackupStore, DataChoice, HostOptions, HostRestore, HostRestored, Moment, RestoreRequest,
 };
 use hcp::etcd::kube::{Cancellation, Rejoin, SetRestore};
 use hcp::etcd::{EtcdUrl, MemberName};
 use serde_json::json;
 
+use super::HOSTS_HEADING as HOSTS;
 use super::next::Subject;
 use super::target::Place;
 use crate::cluster::Kube;
@@ -22,8 +23,6 @@ use crate::invocation;
 use crate::output::{Output, note};
 use crate::progress::reporting;
 use crate::store::{Store, with_programs};
-
-const HOSTS: &str = "On hosts";
 
 #[derive(clap::Args)]
 #[command(group = clap::ArgGroup::new("members").args(["member", "statefulset"]).required(true))]
@@ -41,6 +40,9 @@ pub(crate) struct Restore {
     /// Begin a new restore, although another one is unfinished or has just ended
     #[arg(long)]
     anew: bool,
+    /// Restore a copy beside the original, as for a rehearsal; the store stays unchanged
+    #[arg(long, conflicts_with_all = ["save_survivor", "cancel"])]
+    copy: bool,
     /// Only make a backup of a member whose data are newer
     #[arg(long, conflicts_with_all = ["ignore_survivor", "cancel"])]
     save_survivor: bool,
@@ -70,7 +72,7 @@ pub(crate) struct Restore {
     /// Restore a minority of the old members, because the other members can never start again
     #[arg(long, conflicts_with = "statefulset", help_heading = HOSTS)]
     others_are_gone: bool,
-    /// All members as NAME=PEER-URL, with commas [default: those in the backup]
+    /// All members as NAME=PEER-URL, with commas [default: those in the backup; for a copy, this member at localhost]
     #[arg(long, value_name = "MEMBERS", value_delimiter = ',', value_parser = peer, conflicts_with = "statefulset", help_heading = HOSTS)]
     initial_cluster: Vec<(MemberName, EtcdUrl)>,
     /// The user of the etcd process, or UID:GID [default: the owner of the old data]
@@ -123,24 +125,39 @@ impl Restore {
         output.show(&restored)?;
         if restored.unshared.is_some() {
             for member in &restored.missing {
-                let command = self.on_host_of(member).flag("--run", &restored.run);
+                let command = self.with_exact_data(member, &restored).flag("--run", &restored.run);
                 note(format!("next, on the host of {member}: {command}"));
             }
         } else if let Some(member) = restored.missing.first() {
             note(format!(
                 "next, on the host of {member}: {}\n  hint: if that host has another copy of the store, also add --run {}",
-                self.on_host_of(member),
+                self.on_host_of(member, &[]),
                 restored.run
             ));
         }
         Ok(Exit::Done)
     }
 
-    /// Returns this restore for another member. A directory with our member's name is not repeated.
-    fn on_host_of(&self, other: &MemberName) -> ShellCommand {
+    /// While the original is being backed up, `latest` means other data on each host of a copy.
+    fn with_exact_data(&self, other: &MemberName, restored: &HostRestored) -> ShellCommand {
+        let is_file = Path::new(self.backup.as_ref().unwrap_or(&self.name)).is_file();
+        match &restored.data {
+            DataChoice::Backup(id) if restored.is_copy && !is_file => {
+                self.on_host_of(other, &["at", "backup"]).flag("--backup", id)
+            }
+            DataChoice::At(moment) if restored.is_copy => {
+                self.on_host_of(other, &["at", "backup"]).flag("--at", moment)
+            }
+            _ => self.on_host_of(other, &[]),
+        }
+    }
+
+    /// Returns this restore for another member, without the arguments that have the ids `replaced`.
+    /// A directory with our member's name is not repeated.
+    fn on_host_of(&self, other: &MemberName, replaced: &[&str]) -> ShellCommand {
         let own = self.member.as_ref().map_or("", MemberName::as_str);
-        let mut command =
-            invocation::without(&["member", "data_dir", "wal_dir", "run"]).flag("--member", other);
+        let left_out = [&["member", "data_dir", "wal_dir", "run"], replaced].concat();
+        let mut command = invocation::without(&left_out).flag("--member", other);
         for (flag, directory) in [("--data-dir", &self.data_dir), ("--wal-dir", &self.wal_dir)] {
             let Some(directory) = directory else { continue };
             command = if directory.to_string_lossy().contains(own) {
@@ -227,6 +244,7 @@ impl Restore {
             )
         };
         (request.anew, request.ignore_survivor) = (self.anew, self.ignore_survivor);
+        request.is_copy = self.copy;
         Ok((with_programs(store, self.programs.as_deref()), request))
     }
 

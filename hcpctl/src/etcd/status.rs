@@ -6,7 +6,7 @@ use anyhow::Result;
 use hcp::etcd::diagnosis::{Urgency, Verdict};
 use hcp::etcd::kube::{HostedEtcd, SetRestore, UnfinishedRestore};
 use hcp::etcd::recovery::{Depth, Reason, RecoveryPolicy, plan};
-use hcp::etcd::{Client, Diagnosis};
+use hcp::etcd::{Client, ClusterState, Diagnosis, MemberDiagnosis, MemberState};
 use serde_json::json;
 
 use crate::cluster::{Id, Kube};
@@ -16,6 +16,7 @@ use crate::output::Output;
 use crate::selection::{Answer, Selection};
 
 use super::next::Subject;
+use super::replace::replace_command;
 use super::target::Place;
 use super::{SNAPSHOTS, describe};
 
@@ -115,11 +116,38 @@ async fn unsupervised(client: &Client, subject: &Subject) -> Result<Answer> {
     let failed: Vec<_> =
         failed.map(|failed| json!({ "url": failed.url, "error": failed.error })).collect();
     Answer::new(
-        format!("{diagnosis}{advice}{}", subject.next(&reasons)),
+        format!("{diagnosis}{advice}{}{}", subject.next(&reasons), on_hosts(client, &diagnosis)),
         &json!({ "diagnosis": diagnosis, "reasons": reasons, "failed_endpoints": failed }),
         // A removed member is only known as an endpoint that does not answer.
         exit(&diagnosis).max(Exit::refused_unless(failed.is_empty())),
     )
+}
+
+/// Returns the next step for each failed member, or for a lost quorum, each after a line break.
+fn on_hosts(client: &Client, diagnosis: &Diagnosis) -> String {
+    if diagnosis.cluster == ClusterState::QuorumLost {
+        return "\nnext, if too few members can start with their data: stop etcd on all hosts, and on each host run `hcpctl etcd restore <NAME in the store> --member <NAME> --data-dir <DIRECTORY>`".to_owned();
+    }
+    // The caller's own endpoint may be `localhost`, which is another member on the failed host.
+    let mut serving = Vec::new();
+    for member in client.topology().members() {
+        if diagnosis.member(&member.name).is_some_and(MemberDiagnosis::is_healthy_voter) {
+            serving.push(member.client_url.to_string());
+        }
+    }
+    let mut lines = Vec::new();
+    for MemberDiagnosis { name, state, .. } in diagnosis.replaceable_members() {
+        let command = replace_command(&serving).arg("--member");
+        let (when, command) = match state {
+            // Such a member has only an id.
+            MemberState::Unstarted => ("to finish its replacement", command.placeholder("NAME")),
+            _ if state.is_data_bad() => ("after you have stopped its etcd", command.arg(name)),
+            _ => ("if it cannot start with its data", command.arg(name)),
+        };
+        let command = command.arg("--data-dir").placeholder("DIRECTORY");
+        lines.push(format!("\nnext, on the host of {name}, {when}: {command}"));
+    }
+    lines.concat()
 }
 
 fn exit(diagnosis: &Diagnosis) -> Exit {

@@ -88,6 +88,14 @@ impl Hosts {
         chown(&data, Some(self.owner.0), Some(self.owner.1)).unwrap();
     }
 
+    /// Gives the member a new host: other ports, and an empty data directory.
+    pub(super) fn move_away(&mut self, member: usize) {
+        self.stop(member);
+        self.client_ports[member] = self.ports.claim().unwrap();
+        self.peer_ports[member] = self.ports.claim().unwrap();
+        self.wipe(member);
+    }
+
     pub(super) fn url(&self, member: usize) -> String {
         format!("https://127.0.0.1:{}", self.client_ports[member])
     }

@@ -1,5 +1,6 @@
 //! Runs `hcpctl etcd` and `hcpctl backup` on real members that these tests start.
 
+mod copies;
 mod days;
 mod histories;
 mod hosts;
@@ -7,6 +8,7 @@ mod losses;
 mod months;
 mod plans;
 mod protector;
+mod replacements;
 mod restores;
 mod services;
 mod shared;
@@ -32,6 +34,9 @@ fn flags_that_would_be_ignored_are_wrong_usage() {
         ("backup record clusters/prod --user a --password-file a --store .", "has no users"),
         ("etcd repair", "CLUSTER"),
         ("etcd repair clusters/prod --statefulset db/kv", "cannot be used with"),
+        ("etcd repair --member a", "--data-dir"),
+        ("etcd repair clusters/prod --member a --data-dir a", "cannot be used with"),
+        ("etcd repair clusters/prod --endpoints a", "cannot be used with"),
         ("etcd maintain", "CLUSTER"),
         ("etcd maintain clusters/prod --endpoints a", "cannot be used with"),
         ("backup take --statefulset db/kv --store a", "CLUSTER"),

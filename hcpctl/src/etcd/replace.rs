@@ -1,0 +1,111 @@
+//! `hcpctl etcd repair --member`: replaces the member on this host.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::Result;
+use hcp::core::ShellCommand;
+use hcp::etcd::recovery::{HostMember, HostReplacement, Outcome, Reason};
+use hcp::etcd::{Client, EtcdUrl, MemberName};
+use tokio_util::sync::CancellationToken;
+
+use super::next::Subject;
+use super::{HOSTS_HEADING, conclude, reporter};
+use crate::consent::Consent;
+use crate::exit::Exit;
+use crate::hints::with_flags;
+use crate::output::{Output, note};
+
+/// The member on this host.
+#[derive(clap::Args)]
+pub(super) struct OnHost {
+    /// Replace the stopped member of this host, which has this name (etcd --name)
+    #[arg(long, value_name = "NAME", requires = "data_dir", help_heading = HOSTS_HEADING)]
+    #[arg(conflicts_with_all = ["cluster", "statefulset", "replace_after", "access"])]
+    pub(super) member: Option<MemberName>,
+    /// The data directory of that member
+    #[arg(long, value_name = "DIRECTORY", requires = "member", help_heading = HOSTS_HEADING)]
+    data_dir: Option<PathBuf>,
+    /// The directory of its write-ahead log, if etcd has --wal-dir
+    #[arg(long, value_name = "DIRECTORY", requires = "member", help_heading = HOSTS_HEADING)]
+    wal_dir: Option<PathBuf>,
+    /// Its peer URL on a new host [default: the peer URL in the member list]
+    #[arg(long, value_name = "URL", requires = "member", help_heading = HOSTS_HEADING)]
+    peer_url: Option<EtcdUrl>,
+    /// Set the old data aside even if they may hold writes that the serving members lack
+    #[arg(long, requires = "member", help_heading = HOSTS_HEADING)]
+    accept_cluster: bool,
+}
+
+impl OnHost {
+    pub(super) async fn replace(
+        self,
+        client: &Client,
+        directory: &Path,
+        consent: &Consent,
+        output: Output,
+    ) -> Result<Exit> {
+        let Some((name, data_dir)) = self.member.zip(self.data_dir) else {
+            return Err(Exit::Usage.because(
+                "with --endpoints, run this command on the host of the failed member, and add --member NAME --data-dir DIRECTORY",
+            ));
+        };
+        let mut member = HostMember::new(name, data_dir, async |settings| {
+            note(settings);
+            Ok(())
+        });
+        if let Some(wal_dir) = self.wal_dir {
+            member = member.with_wal_dir(wal_dir);
+        }
+        if let Some(peer_url) = self.peer_url {
+            member = member.with_peer_url(peer_url);
+        }
+        let plan = if self.accept_cluster {
+            HostReplacement::plan_accepting_cluster(client, member, directory).await?
+        } else {
+            HostReplacement::plan(client, member, directory).await?
+        };
+        if !consent.agree(plan.to_string(), &plan, output).await? {
+            return Ok(Exit::Done);
+        }
+        let report = reporter("replacing the member".to_owned());
+        let outcome = Box::pin(plan.run(&CancellationToken::new(), report)).await?;
+        let hints = match &outcome {
+            Outcome::Refused(plan) => hints_for(&plan.reasons),
+            Outcome::TimedOut(_) => vec!["to resume, run the same command again".to_owned()],
+            _ => Vec::new(),
+        };
+        let exit = conclude(Ok(outcome), &Subject::Endpoints, output)?;
+        for hint in hints {
+            note(format!("  hint: {hint}"));
+        }
+        Ok(exit)
+    }
+}
+
+/// Returns the flags and the commands that answer these reasons against a replacement.
+pub(crate) fn hints_for(reasons: &[Reason]) -> Vec<String> {
+    let mut hints = Vec::new();
+    for reason in reasons {
+        let hint = match reason {
+            Reason::HistoryLost { .. } | Reason::HoldsMore { .. } | Reason::NeverSeen { .. } => {
+                let accept = with_flags(ShellCommand::new("--accept-cluster"), &[]);
+                format!(
+                    "only if the serving members have the right data, {accept}; the old data are kept"
+                )
+            }
+            Reason::NoSupervisor { member } => {
+                format!("{member} has failed too; start that member, or replace it on its host")
+            }
+            _ => continue,
+        };
+        if !hints.contains(&hint) {
+            hints.push(hint);
+        }
+    }
+    hints
+}
+
+/// Returns the command that replaces a member. `endpoints` are the client URLs of members that serve.
+pub(crate) fn replace_command(endpoints: &[String]) -> ShellCommand {
+    ShellCommand::new("hcpctl etcd repair").flag("--endpoints", endpoints.join(","))
+}
