@@ -5,6 +5,9 @@ use std::path::PathBuf;
 
 use regex::Regex;
 
+/// The modules whose released target differs from their path. Log filters rely on these targets.
+const MOVED: &[(&str, &str)] = &[("src/runbooks/step_loop", "hcp::runbooks::engine")];
+
 #[test]
 fn each_log_target_is_the_path_of_its_module_in_hcp() {
     let call = r"\b((trace|debug|info|warn|error)(_span)?!|event!|span!|tracing::instrument)\(\s*";
@@ -15,7 +18,10 @@ fn each_log_target_is_the_path_of_its_module_in_hcp() {
             paths.extend(fs::read_dir(&path).unwrap().map(|entry| entry.unwrap().path()));
         }
         let Some(module) = path.to_str().unwrap().strip_suffix(".rs") else { continue };
-        let target = module.replacen("src", "hcp", 1).replace('/', "::");
+        let target = match MOVED.iter().find(|(moved, _)| *moved == module) {
+            Some((_, released)) => (*released).to_owned(),
+            None => module.replacen("src", "hcp", 1).replace('/', "::"),
+        };
         let source = fs::read_to_string(&path).unwrap();
         for arguments in call.split(&source).skip(1) {
             assert!(arguments.starts_with("target: LOG_TARGET"), "{module} logs without a target");

@@ -11,10 +11,10 @@ use serde_json::json;
 
 use self::decide::{RUN, STEPS, sides};
 use super::adapter::connection::Connections;
-use super::engine;
 use super::error::Stopped;
 use super::location::Location;
 use super::notice::Notice;
+use super::step_loop;
 use super::steps::{Progress, Steps};
 
 /// Removes a hosted cluster from a management cluster that has lost it in a recovery or a move.
@@ -55,7 +55,7 @@ impl CleanUp {
         let mut connections = Connections::without_store(&[source, destination], location);
         connections.set_hub(hub);
         let planned =
-            engine::attempt(&connections, RUN, |views, now| decide::plan(sides(views, now)));
+            step_loop::attempt(&connections, RUN, |views, now| decide::plan(sides(views, now)));
         let notices = planned.await.map_err(|fault| fault.describe(&connections.location))?;
         Ok(Self { connections, notices })
     }
@@ -73,11 +73,11 @@ impl CleanUp {
     pub async fn run(self, mut progress: impl FnMut(&Progress<'_>) + Send) -> Result<(), Stopped> {
         let connections = &self.connections;
         let attempt = |step| {
-            engine::attempt(connections, RUN, move |views, now| {
+            step_loop::attempt(connections, RUN, move |views, now| {
                 decide::decide(step, sides(views, now))
             })
         };
-        let ended = engine::run_rows(connections, STEPS, attempt, &mut progress).boxed().await;
+        let ended = step_loop::run_rows(connections, STEPS, attempt, &mut progress).boxed().await;
         ended.map_err(|fault| fault.describe(&connections.location))
     }
 }

@@ -15,7 +15,6 @@ use tracing::{Instrument as _, info_span, warn};
 use super::adapter::connection::Connections;
 use super::decision::{Decision, Views};
 use super::effect::joined;
-use super::engine::{self, Listener};
 use super::error::{Fault, RunbookError, Stopped};
 use super::journal::record::Stored;
 use super::journal::{Claim, Journal};
@@ -23,6 +22,7 @@ use super::key::Key;
 use super::outage::Estimate;
 use super::reason::{Reason, Refusal, Wait};
 use super::result::RunResult;
+use super::step_loop::{self, Listener};
 use super::steps::{Direction, Progress, RunState, Steps};
 use crate::NextAction;
 use crate::causes::causes;
@@ -136,7 +136,7 @@ impl<S: Stored> Shell<S> {
         state: S,
         decide: impl Fn(&S, &Views, Timestamp) -> Decision<T> + Send + 'a,
     ) -> Work<'a, T> {
-        engine::attempt(&self.connections, self.state.run(), move |views, now| {
+        step_loop::attempt(&self.connections, self.state.run(), move |views, now| {
             decide(&state, views, now)
         })
     }
@@ -315,7 +315,7 @@ async fn run<R: Runbook>(
         let Some((time, late)) = limit else { return work };
         timeout(time, work).map(|ended| ended.unwrap_or_else(|_| Err(late.into()))).boxed()
     };
-    engine::run_steps(&shell.connections, journal, attempt, progress).await?;
+    step_loop::run_steps(&shell.connections, journal, attempt, progress).await?;
     let concluded = runbook.conclude(journal.state.clone(), result_of(&journal.state));
     let result = journal.hold(concluded).await??;
     record(shell, journal, Some(&result)).await?;

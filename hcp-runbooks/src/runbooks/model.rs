@@ -26,8 +26,6 @@ mod restore_refusals;
 pub(super) mod samples;
 #[cfg(test)]
 mod scenarios;
-#[cfg(test)]
-mod scheduler;
 #[cfg(feature = "fake")]
 pub(super) mod shared;
 #[cfg(test)]
@@ -35,4 +33,6 @@ mod shared_rules;
 #[cfg(test)]
 mod sites;
 mod surroundings;
+#[cfg(test)]
+pub(super) mod tests;
 pub(super) mod world;

@@ -35,7 +35,6 @@ use super::adapter::connection::Connections;
 use super::decision::{Decision, Views};
 use super::driver::{Opening, Runbook, Shell, Work, claim};
 use super::effect::joined;
-use super::engine;
 use super::error::Fault;
 use super::forecast::{warnings, write_warnings};
 use super::journal::{Journal, new_run};
@@ -44,6 +43,7 @@ use super::options::MoveChoices;
 use super::outage::Estimate;
 use super::reason::Refusal;
 use super::result::RunResult;
+use super::step_loop;
 use super::steps::{Direction, RunState as _};
 use super::view::object::Namespace;
 use crate::NextAction;
@@ -87,7 +87,7 @@ impl MoveCluster {
         let begun = claim(&connections).unfinished::<MoveState>().await?.map(|entry| entry.state);
         let run = begun.as_ref().map_or_else(new_run, |begun| begun.run.clone());
         let lenient = MoveChoices { addresses_by_hand: true, ..MoveChoices::default() };
-        let planned = engine::attempt(&connections, &run, |views, now| {
+        let planned = step_loop::attempt(&connections, &run, |views, now| {
             let choices = choices.as_ref().unwrap_or(&lenient);
             let Some(state) = plan::plan(begun.as_ref(), choices, &run, views, now)? else {
                 return Ok(None);

@@ -1,5 +1,6 @@
 //! The options of runbooks. Each type fits into the spec of a custom resource.
 
+mod moment_text;
 mod setters;
 
 use std::collections::BTreeMap;
@@ -48,7 +49,7 @@ pub struct RestoreChoices {
     pub backup: Option<String>,
     /// A recorded moment instead of a backup: `latest`, a revision, or a time such as
     /// `2026-01-31T03:00:00Z`. The same moment resumes an unfinished run.
-    #[serde(with = "super::wanted::as_text", skip_serializing_if = "Option::is_none")]
+    #[serde(with = "moment_text", skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "schemars", schemars(with = "Option<String>"))]
     pub at: Option<Moment>,
     /// Replaces an unfinished restore that can neither finish nor be undone. This has no undo. A
@@ -66,7 +67,7 @@ pub struct RecoverChoices {
     pub backup: Option<String>,
     /// A recorded moment instead of a backup: `latest`, a revision, or a time such as
     /// `2026-01-31T03:00:00Z`. The same moment resumes an unfinished run.
-    #[serde(with = "super::wanted::as_text", skip_serializing_if = "Option::is_none")]
+    #[serde(with = "moment_text", skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "schemars", schemars(with = "Option<String>"))]
     pub at: Option<Moment>,
     /// Ends the recovery without the nodes that do not report. Their machines stay paused.

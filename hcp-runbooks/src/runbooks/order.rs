@@ -15,7 +15,6 @@ use super::bundle::Bundle;
 use super::decision::Probe;
 use super::delivery::Delivery;
 use super::driver::{Runbook, claim};
-use super::engine;
 use super::error::{Fault, Stopped};
 use super::journal::record::Stored;
 use super::key::{Key, Use};
@@ -32,6 +31,7 @@ use super::restore::RestoreInPlace;
 use super::restore::plan::Unfinished;
 use super::restore::state::RestoreState;
 use super::result::RunResult;
+use super::step_loop;
 use super::steps::{Direction, RunState as _};
 use super::wanted::Wanted;
 use crate::objects::Keys;
@@ -176,7 +176,7 @@ impl Order {
         if !has_moment || self.wish.direction == Direction::Undo {
             return false;
         }
-        let may_exec = engine::attempt(connections, "", |views, now| {
+        let may_exec = step_loop::attempt(connections, "", |views, now| {
             views.site(connections.home, now).probe(Probe::MayExec)
         });
         match self.wish.options.delivery {
@@ -259,7 +259,7 @@ impl Order {
         if self.key.is_some() {
             let home = shell.connections.home;
             let may_record =
-                engine::attempt(&shell.connections, shell.state.run(), |views, now| {
+                step_loop::attempt(&shell.connections, shell.state.run(), |views, now| {
                     views.site(home, now).probe(Probe::MayRecordKey)
                 });
             may_record.await.map_err(|fault| shell.describe(fault))?;

@@ -24,7 +24,6 @@ use self::table::Step;
 use super::adapter::connection::Connections;
 use super::decision::{Decision, Views};
 use super::driver::{Opening, Runbook, Shell, Work, claim};
-use super::engine;
 use super::error::Fault;
 use super::forecast::{warnings, write_warnings};
 use super::journal::{Journal, new_run};
@@ -32,6 +31,7 @@ use super::location::Side;
 use super::notice::Notice;
 use super::reason::Refusal;
 use super::result::RunResult;
+use super::step_loop;
 use super::steps::{Direction, RunState as _};
 use super::unused_recording::UnusedRecording;
 use super::view::addresses::Addresses;
@@ -60,7 +60,7 @@ impl RecoverCluster {
         let run = new_run();
         let earlier = begun.as_ref().map(|begun| (&*begun.backup, begun.fold.as_ref()));
         let (named, fold) = wanted.resolve(&mut connections, earlier).await?;
-        let mut state = engine::attempt(&connections, &run, |views, now| {
+        let mut state = step_loop::attempt(&connections, &run, |views, now| {
             plan::choose(begun.as_ref(), named.as_ref(), &run, views.site(Side::Destination, now))
         })
         .await?;

@@ -26,7 +26,6 @@ use self::table::{Step, Way};
 use super::adapter::connection::Connections;
 use super::decision::{Decision, Site, Views};
 use super::driver::{Opening, Runbook, Shell, Work, claim};
-use super::engine;
 use super::error::{Fault, Stopped};
 use super::forecast::{warnings, write_warnings};
 use super::journal::new_run;
@@ -36,6 +35,7 @@ use super::outage::{Downtime, Estimate};
 use super::reason::{Refusal, Remedy, rust_names};
 use super::result::RunResult;
 use super::rules::space::needed_space;
+use super::step_loop;
 use super::steps::{Direction, RunState as _};
 use super::unused_recording::UnusedRecording;
 use super::wanted::{Wanted, write_id};
@@ -62,7 +62,7 @@ impl RestoreInPlace {
         let describe = |fault: Fault| fault.describe(&location);
         let run = new_run();
         // The generation is read before the journal, so that a restore that ends meanwhile changes it.
-        let generation = engine::attempt(&connections, &run, |views, now| {
+        let generation = step_loop::attempt(&connections, &run, |views, now| {
             let site = views.site(Side::Only, now);
             Ok((hindrance::all(site)?, etcd_generation(site)?))
         });
@@ -84,7 +84,7 @@ impl RestoreInPlace {
         {
             fold.repeat(&mut connections, &kept.backup).await.map_err(describe)?;
         }
-        let planned = engine::attempt(&connections, &run, |views, now| {
+        let planned = step_loop::attempt(&connections, &run, |views, now| {
             let site = views.site(Side::Only, now);
             let state = plan::plan(found.as_ref(), wish, named.as_ref(), &run, site)?;
             Ok((plan::risks(&state, wish, site)?, Details::of(&state, site)?, state))

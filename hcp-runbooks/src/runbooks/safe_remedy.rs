@@ -13,10 +13,10 @@ use tokio::time::Instant;
 pub use self::kind::SafeRemedy;
 use super::adapter::connection::Connections;
 use super::decision::{Decision, Site};
-use super::engine;
 use super::error::{Fault, Stopped};
 use super::location::{Location, Side};
 use super::reason::Reason;
+use super::step_loop;
 
 /// The longest wait for an operator, or for etcd.
 const PATIENCE: Duration = Duration::from_secs(10 * 60);
@@ -75,7 +75,7 @@ async fn until<T: Send>(
 ) -> Result<T, Stopped> {
     let begun = Instant::now();
     loop {
-        match engine::attempt(connections, "", |views, now| decide(views.site(Side::Only, now)))
+        match step_loop::attempt(connections, "", |views, now| decide(views.site(Side::Only, now)))
             .await
         {
             Err(Fault::Waiting(_)) if begun.elapsed() < PATIENCE => {

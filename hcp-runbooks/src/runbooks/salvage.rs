@@ -10,10 +10,10 @@ use kube::Client;
 use super::adapter::connection::Connections;
 use super::adapter::{reader, survivor};
 use super::decision::Probe;
-use super::engine;
 use super::error::{Fault, Stopped};
 use super::location::{Location, Side};
 use super::rules::survivors;
+use super::step_loop;
 use super::unused_recording::UnusedRecording;
 use super::view::survivors::{MemberData, Survivors};
 
@@ -81,7 +81,7 @@ impl Salvage {
 }
 
 async fn survey(connections: &Connections) -> Result<Survivors, Fault> {
-    let mut found = engine::attempt(connections, "", |views, now| {
+    let mut found = step_loop::attempt(connections, "", |views, now| {
         let site = views.site(Side::Only, now);
         let mut found = survivors::find(site)?;
         survivors::skip_lost_volumes(site, &mut found)?;

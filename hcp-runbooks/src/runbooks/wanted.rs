@@ -3,11 +3,11 @@
 //! A recorded moment is folded into a local file, so a plan writes nothing, and a read-only store is
 //! enough. The journal keeps the recipe, from which a later process gets the same file.
 
-use hcp_etcd::backup::{Backup, BackupError, DataChoice, FoldRecipe, Moment};
-use serde::{Deserialize, Serialize};
+use hcp_etcd::backup::{Backup, BackupError, DataChoice, Moment};
 
 use super::adapter::connection::Connections;
 use super::error::Fault;
+use super::fold::Fold;
 use super::reason::Refusal;
 
 pub(super) enum Wanted {
@@ -15,14 +15,6 @@ pub(super) enum Wanted {
     Default,
     Backup(Box<Backup>),
     At(Moment),
-}
-
-/// The origin of a backup that exists only as a local file. The journal stores this.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Fold {
-    /// The moment that the caller has named. `latest` means other data by now.
-    at: String,
-    recipe: FoldRecipe,
 }
 
 impl Wanted {
@@ -86,26 +78,6 @@ impl Fold {
         } else {
             Err(Refusal::FoldDiffers { backup: backup.id().to_owned() }.into())
         }
-    }
-}
-
-/// Reads and writes a moment as the text that `--at` takes.
-pub(super) mod as_text {
-    use serde::de::Error as _;
-    use serde::{Deserialize as _, Deserializer, Serialize as _, Serializer};
-
-    use super::Moment;
-
-    #[expect(clippy::ref_option, reason = "serde passes a reference to the field")]
-    pub(crate) fn serialize<S: Serializer>(at: &Option<Moment>, to: S) -> Result<S::Ok, S::Error> {
-        at.map(|moment| moment.to_string()).serialize(to)
-    }
-
-    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(
-        from: D,
-    ) -> Result<Option<Moment>, D::Error> {
-        let text = Option::<String>::deserialize(from)?;
-        text.map(|text| text.parse().map_err(D::Error::custom)).transpose()
     }
 }
 

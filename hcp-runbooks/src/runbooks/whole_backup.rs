@@ -6,10 +6,10 @@ use kube::Client;
 
 use super::adapter::capture;
 use super::adapter::connection::Connections;
-use super::engine;
 use super::error::{Fault, Stopped};
 use super::location::{Location, Side};
 use super::rules::contents;
+use super::step_loop;
 use crate::BackupGap;
 
 const LOG_TARGET: &str = "hcp::runbooks::whole_backup";
@@ -58,13 +58,13 @@ pub async fn cluster_objects(
 pub async fn backup_gaps(client: &Client, cluster: &str) -> Result<Vec<BackupGap>, Stopped> {
     let location = Location::parse(cluster).map_err(Stopped::bad_name)?;
     let connections = Connections::without_store(&[client], location);
-    engine::attempt(&connections, "", |views, now| contents::gaps(views.site(Side::Only, now)))
+    step_loop::attempt(&connections, "", |views, now| contents::gaps(views.site(Side::Only, now)))
         .await
         .map_err(|fault| fault.describe(&connections.location))
 }
 
 async fn attachment(connections: &Connections) -> Result<Attachment, Fault> {
-    let (ids, gaps) = engine::attempt(connections, "", |views, now| {
+    let (ids, gaps) = step_loop::attempt(connections, "", |views, now| {
         let site = views.site(Side::Only, now);
         Ok((contents::of_cluster(site)?, contents::gaps(site)?))
     })

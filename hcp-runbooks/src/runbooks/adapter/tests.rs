@@ -12,10 +12,10 @@ use super::objects::Objects;
 use super::script;
 use crate::runbooks::decision::{Decision, Site};
 use crate::runbooks::effect::Effect;
-use crate::runbooks::engine::attempt;
 use crate::runbooks::location::Side;
 use crate::runbooks::model::samples::{backup, location};
 use crate::runbooks::rules::workloads::{etcd_can_restart, stop_control_plane};
+use crate::runbooks::step_loop::attempt;
 use crate::runbooks::timing::STALL_TIMEOUT;
 use crate::runbooks::view::object::{Collection, RUN};
 

@@ -16,6 +16,7 @@ use serde_json::Value;
 
 use crate::internal::journal::migrate;
 use crate::runbooks::effect::Handover;
+use crate::runbooks::fold::Fold;
 use crate::runbooks::move_cluster::phase::{Phase as MovePhase, Route};
 use crate::runbooks::move_cluster::state::{Backups, Baseline, Copies, MoveState, Stops};
 use crate::runbooks::move_cluster::table::{Step as MoveStep, Transfer};
@@ -29,7 +30,6 @@ use crate::runbooks::restore::state::{
 use crate::runbooks::restore::table::{Step as RestoreStep, Way as RestoreWay};
 use crate::runbooks::steps::RunState;
 use crate::runbooks::view::etcd::Health;
-use crate::runbooks::wanted::Fold;
 
 const FORMAT_10: u32 = 10;
 /// The format of a run that sends its data before the stop. An older version would misjudge where they are.

@@ -7,11 +7,11 @@ use tokio::time::sleep;
 
 use super::*;
 use crate::runbooks::adapter::connection::Connections;
-use crate::runbooks::engine::run_steps;
 use crate::runbooks::model::samples::location;
 use crate::runbooks::move_cluster::phase::Route;
 use crate::runbooks::move_cluster::state::{Event, MoveState};
 use crate::runbooks::restore::state::RestoreState;
+use crate::runbooks::step_loop::run_steps;
 use crate::runbooks::steps::Progress;
 use crate::runbooks::timing::ATTEMPT_TIMEOUT;
 

@@ -12,6 +12,7 @@ use serde_json::{from_value, json};
 
 use super::process::{Direction, Exit, Modelled, Run, attempt};
 use super::samples::{self, MACHINES, location};
+use super::tests::RUN;
 use super::world::{DESTINATION, SOURCE, World};
 use crate::GitOps;
 use crate::runbooks::decision::{Next, Probe, Seen, Views};
@@ -251,7 +252,7 @@ impl Day {
                 {
                     self.followed.push("majority-gone");
                     let anew = |views: &_, now| run.state.anew(views, now);
-                    match attempt(&mut run.world, samples::RUN, anew, &mut |_, _| false) {
+                    match attempt(&mut run.world, RUN, anew, &mut |_, _| false) {
                         Ok(state) => run.state = state,
                         Err(exit) => self.obey(&exit, &mut run.world)?,
                     }

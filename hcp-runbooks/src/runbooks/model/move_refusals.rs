@@ -5,7 +5,8 @@ use serde_json::json;
 
 use super::process::Direction::{self, Undo};
 use super::process::{Run, assert_rows};
-use super::samples::{self, RUN, machine, operator, owner, read, secret, workload};
+use super::samples::{self, machine, operator, owner, read, secret, workload};
+use super::tests::RUN;
 use super::world::{DESTINATION, SOURCE, World};
 use crate::runbooks::decision::{Failure, Probe, Seen, SiteView};
 use crate::runbooks::effect::Effect;

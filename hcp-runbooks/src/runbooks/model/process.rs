@@ -3,7 +3,8 @@
 use hcp_core::jiff::Timestamp;
 
 pub(crate) use super::attempt::{Exit, attempt};
-use super::samples::{RUN, location};
+use super::samples::location;
+use super::tests::RUN;
 use super::world::{Broken, DESTINATION, SOURCE, World};
 use crate::runbooks::decision::{Decision, Next, SiteView, Views, refuse};
 use crate::runbooks::effect::Effect;

@@ -11,6 +11,7 @@ use super::bare_metal;
 use super::process::Direction::{self, Undo};
 use super::process::{Modelled, Options, Run, assert_rows};
 use super::samples::{self, MACHINES};
+use super::tests::{RUN as RUN_ID, flawed};
 use super::world::{Broken, DESTINATION, SOURCE, World};
 use crate::runbooks::decision::{Decision, Views};
 use crate::runbooks::effect::Effect;
@@ -58,7 +59,7 @@ impl Modelled for RecoverState {
     }
 
     fn plan(views: &Views, now: Timestamp) -> Decision<Self> {
-        let state = plan::choose(None, None, samples::RUN, views.site(Side::Destination, now))?;
+        let state = plan::choose(None, None, RUN_ID, views.site(Side::Destination, now))?;
         plan::has_no_obstacle(Look::new(&state, SilentNodes::Await, views, now))?;
         Ok(state)
     }
@@ -127,9 +128,9 @@ const OBSTACLES: &[(&str, Change<World>)] = &[
     ("", |world| add_backup(world, |backup| *backup = samples::backup(9))),
     ("newest-backup-lacks-data", |world| add_backup(world, |backup| backup.revision = 1)),
     ("several-clusters", |world| add_backup(world, |backup| backup.openshift_id = Some("other".into()))),
-    ("newer-manifest", |world| world.views.sites[DESTINATION].flawed_backups.push(samples::flawed(2020, &json!({ "id": "newer-format", "format": 9 })))),
-    ("newest-backup-in-doubt: missing or truncated", |world| world.views.sites[DESTINATION].flawed_backups.push(samples::flawed(2099, &json!({ "id": "snapshot-lost" })))),
-    ("", |world| world.views.sites[DESTINATION].flawed_backups.push(samples::flawed(2020, &json!({ "id": "snapshot-lost" })))),
+    ("newer-manifest", |world| world.views.sites[DESTINATION].flawed_backups.push(flawed(2020, &json!({ "id": "newer-format", "format": 9 })))),
+    ("newest-backup-in-doubt: missing or truncated", |world| world.views.sites[DESTINATION].flawed_backups.push(flawed(2099, &json!({ "id": "snapshot-lost" })))),
+    ("", |world| world.views.sites[DESTINATION].flawed_backups.push(flawed(2020, &json!({ "id": "snapshot-lost" })))),
     ("key-not-in-backup", |world| *world.views.sites[SOURCE].key_obstacle = Some(Refusal::KeyNotInBackup { key: "key-1".into() })),
     ("data-newer: 4.19.0", |world| upgrade_after_backup(world, "4.19.0")),
     ("", |world| upgrade_after_backup(world, "4.18.9")),

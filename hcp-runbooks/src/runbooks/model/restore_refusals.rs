@@ -5,7 +5,7 @@ use serde_json::{from_value, json};
 
 use super::process::Direction::{self, Undo};
 use super::process::{Modelled as _, Run, assert_rows};
-use super::samples;
+use super::tests::flawed;
 use super::world::{SOURCE, World};
 use crate::runbooks::decision::{Probe, Seen};
 use crate::runbooks::restore::state::{OldData, RestoreState};
@@ -58,9 +58,9 @@ fn lose_member(run: &mut Restore) {
 #[rustfmt::skip]
 const OBSTACLES: &[(&str, Change)] = &[
     ("no-backup", |run| run.source().backups.clear()),
-    ("newer-manifest", |run| run.source().flawed_backups.push(samples::flawed(2020, &json!({ "id": "newer-format", "format": 9 })))),
-    ("newest-backup-in-doubt: missing or truncated", |run| run.source().flawed_backups.push(samples::flawed(2099, &json!({ "id": "snapshot-lost" })))),
-    ("", |run| run.source().flawed_backups.push(samples::flawed(2020, &json!({ "id": "snapshot-lost" })))),
+    ("newer-manifest", |run| run.source().flawed_backups.push(flawed(2020, &json!({ "id": "newer-format", "format": 9 })))),
+    ("newest-backup-in-doubt: missing or truncated", |run| run.source().flawed_backups.push(flawed(2099, &json!({ "id": "snapshot-lost" })))),
+    ("", |run| run.source().flawed_backups.push(flawed(2020, &json!({ "id": "snapshot-lost" })))),
     ("foreign-backup", |run| run.source().backups[0].cluster = "clusters/other".into()),
     ("no-replicas", |run| run.source().workload(API_SERVER).replicas = 0),
     ("no-replicas", |run| run.source().workload(ETCD).replicas = 0),

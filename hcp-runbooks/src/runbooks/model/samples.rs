@@ -14,8 +14,6 @@ use crate::runbooks::view::roots::{Cluster, Pool, Roots};
 use crate::runbooks::view::settings::{Setting, hash};
 use crate::runbooks::view::workloads::{API_SERVER, ETCD, EtcdSet, STATEFUL_SET, Workload};
 
-#[cfg(test)]
-pub(crate) const RUN: &str = "0000abcd";
 pub(crate) const CLUSTER_API: &str = "cluster-api";
 pub(crate) const DEPLOYMENTS: [(&str, i32); 4] =
     [(API_SERVER, 3), (CLUSTER_API, 1), ("control-plane-operator", 1), ("openshift-apiserver", 2)];
@@ -33,13 +31,6 @@ pub(crate) fn backup(revision: u64) -> Backup {
         "etcd_version": "3.5.33", "encryption_keys": [], "unsaved_keys": [], "file": "a.db",
     });
     from_value(backup).unwrap()
-}
-
-/// Returns an entry of the store with a flaw, from this year.
-#[cfg(test)]
-pub(crate) fn flawed(year: u16, flaw: &Value) -> hcp_etcd::backup::Flawed {
-    let time = format!("{year}-06-01T00:00:00Z");
-    from_value(json!({ "manifest": "a.json", "time": time, "flaw": flaw })).unwrap()
 }
 
 /// Returns the view of an object, as the adapter would read it.

@@ -7,7 +7,8 @@ use serde_json::{from_value, json};
 
 use super::bad_days::Trouble;
 use super::process::{Direction, Modelled, Run, attempt};
-use super::samples::{self, MACHINES, RUN, location};
+use super::samples::{self, MACHINES, location};
+use super::tests::RUN;
 use super::world::{DESTINATION, SOURCE, World};
 use crate::runbooks::decision::{Probe, Seen, SiteView};
 use crate::runbooks::forecast::warnings;

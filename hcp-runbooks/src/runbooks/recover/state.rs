@@ -8,8 +8,8 @@ use hcp_etcd::backup::Backup;
 use hcp_etcd::snapshot::raised_revision;
 
 use super::table::{Guard, RECOVER, Row, Step, UNDO};
+use crate::runbooks::fold::Fold;
 use crate::runbooks::steps::RunState;
-use crate::runbooks::wanted::Fold;
 
 #[derive(Clone, Debug)]
 pub(crate) struct RecoverState {

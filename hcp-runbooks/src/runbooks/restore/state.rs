@@ -10,6 +10,7 @@ use hcp_etcd::snapshot::raised_revision;
 
 use super::table::{Guard, PREPARED, Row, Step, UNDO, WITH_SCRIPT, Way};
 use crate::runbooks::effect::ScriptArguments;
+use crate::runbooks::fold::Fold;
 use crate::runbooks::outage::Downtime;
 use crate::runbooks::reason::Remedy;
 use crate::runbooks::rules::fitness::{ESSENTIAL, Needs};
@@ -17,7 +18,6 @@ use crate::runbooks::rules::refill::Refill;
 use crate::runbooks::steps::{RunState, number, position};
 use crate::runbooks::view::etcd::Health;
 use crate::runbooks::view::workloads::ETCD;
-use crate::runbooks::wanted::Fold;
 
 /// The age from which a cluster may have gone on without its unfinished restore.
 pub(super) const STALE_AFTER: SignedDuration = SignedDuration::from_hours(1);

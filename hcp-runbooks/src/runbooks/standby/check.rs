@@ -15,7 +15,6 @@ use crate::causes::causes;
 use crate::runbooks::adapter::connection::Connections;
 use crate::runbooks::driver::claim;
 use crate::runbooks::effect::some_of;
-use crate::runbooks::engine;
 use crate::runbooks::error::{Fault, RunbookError, Stopped};
 use crate::runbooks::location::{Location, Side};
 use crate::runbooks::notice::Notice;
@@ -23,6 +22,7 @@ use crate::runbooks::reason::{Reason, Refusal, Risk};
 use crate::runbooks::recover::RecoverCluster;
 use crate::runbooks::recover::plan::NEEDS_HELP;
 use crate::runbooks::recover::state::RecoverState;
+use crate::runbooks::step_loop;
 use crate::runbooks::timing::REQUEST_TIMEOUT;
 use crate::runbooks::wanted::Wanted;
 
@@ -125,7 +125,7 @@ impl Standby {
             found.objects_time = Some(whole.time);
             connections.open(whole).await?;
             (found.site, found.start.is_at_source) =
-                engine::attempt(&connections, "", |views, now| {
+                step_loop::attempt(&connections, "", |views, now| {
                     let (saved, here) = (
                         &views.site(Side::Source, now).record()?.identity,
                         views.site(Side::Destination, now),
@@ -193,7 +193,7 @@ impl ClusterReadiness {
 
 /// Another cluster of the same name is an obstacle instead.
 async fn is_present(connections: &Connections, newest: &Newest) -> Result<bool, Fault> {
-    engine::attempt(connections, "", |views, now| {
+    step_loop::attempt(connections, "", |views, now| {
         Ok(views.site(Side::Destination, now).cluster()?.is_some_and(|own| {
             let is_same = match &newest.openshift_id {
                 Some(id) => own.openshift_id.as_ref() == Some(id),
@@ -211,7 +211,7 @@ async fn is_source(connections: &mut Connections, newest: &Newest) -> Result<boo
         Some(whole) => connections.open(whole).await.is_ok(),
         None => false,
     };
-    engine::attempt(connections, "", |views, now| {
+    step_loop::attempt(connections, "", |views, now| {
         let here = views.site(Side::Destination, now);
         let saved =
             if is_open { views.site(Side::Source, now).record()?.identity.as_ref() } else { None };

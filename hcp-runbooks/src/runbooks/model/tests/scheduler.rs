@@ -4,8 +4,8 @@
 use hcp_core::jiff::Timestamp;
 use serde_json::{from_value, json};
 
-use super::world::World;
 use crate::runbooks::decision::SiteView;
+use crate::runbooks::model::world::World;
 use crate::runbooks::view::etcd::{Member, MemberStatus};
 use crate::runbooks::view::placement::{ManagementNode, MemberVolume, NodeState};
 use crate::runbooks::view::workloads::{API_SERVER, Claim, PodView, Script, Workload};
@@ -14,7 +14,7 @@ const HOST: &str = "kubernetes.io/hostname";
 
 impl World {
     /// Gives a side six nodes, and starts its pods on them.
-    pub(super) fn add_nodes(&mut self, side: usize) {
+    pub(crate) fn add_nodes(&mut self, side: usize) {
         let view = &mut self.views.sites[side];
         view.management_nodes.extend((0..6).map(|number| {
             let name = format!("node-{number}");
@@ -27,7 +27,7 @@ impl World {
         self.run_pods_on_nodes(side);
     }
 
-    pub(super) fn run_pods_on_nodes(&mut self, side: usize) {
+    pub(crate) fn run_pods_on_nodes(&mut self, side: usize) {
         let SiteView { workloads, management_nodes, overdrafts, denials, .. } =
             &mut self.views.sites[side];
         for workload in &mut workloads.others {
