@@ -6,7 +6,13 @@ use std::path::PathBuf;
 use regex::Regex;
 
 /// The modules whose released target differs from their path. Log filters rely on these targets.
-const MOVED: &[(&str, &str)] = &[("src/runbooks/step_loop", "hcp::runbooks::engine")];
+const MOVED: &[(&str, &str)] = &[
+    ("src/runbooks/engine/driver", "hcp::runbooks::driver"),
+    ("src/runbooks/engine/journal", "hcp::runbooks::journal"),
+    ("src/runbooks/engine/step_loop", "hcp::runbooks::engine"),
+    ("src/runbooks/tasks/move_cluster", "hcp::runbooks::move_cluster"),
+    ("src/runbooks/tasks/whole_backup", "hcp::runbooks::whole_backup"),
+];
 
 #[test]
 fn each_log_target_is_the_path_of_its_module_in_hcp() {

@@ -38,9 +38,9 @@ pub(crate) const ROTATIONS: [Rotation; 2] = [
     Rotation {
         program: "hcp-runbooks/src",
         slow: &[
-            "runbooks::model::scenarios::a_move_keeps_hosts_and_hub_",
-            "runbooks::model::scenarios::a_move_of_an_older_version_",
-            "runbooks::model::scenarios::a_recovery_keeps_hosts_",
+            "runbooks::tests::scenarios::a_move_keeps_hosts_and_hub_",
+            "runbooks::tests::scenarios::a_move_of_an_older_version_",
+            "runbooks::tests::scenarios::a_recovery_keeps_hosts_",
         ],
         never: &[],
     },

@@ -1,8 +1,11 @@
 //! Reads parts and applies effects on real servers. Nothing here decides.
+//! Imports `data` and `rules`, and the `model` that replaces the servers in a fake.
 
 mod addresses;
 mod admission;
 pub(crate) mod apply;
+mod archive;
+pub(crate) mod bundle;
 pub(crate) mod capture;
 mod certificates;
 pub(crate) mod connection;
@@ -11,6 +14,7 @@ mod disks;
 mod etcd;
 pub(crate) mod events;
 mod exec;
+pub(crate) mod failures;
 mod hosted_nodes;
 mod hosts;
 mod hub;
@@ -23,6 +27,7 @@ mod permissions;
 mod placement;
 mod pool_status;
 mod preparers;
+pub(crate) mod process;
 pub(crate) mod reader;
 mod remove;
 mod saved_roots;

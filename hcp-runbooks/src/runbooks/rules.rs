@@ -1,4 +1,5 @@
-//! The pure decisions that all runbooks share.
+//! The pure decisions that all runbooks share, the forecast, and the notices of a plan.
+//! Imports only `data`.
 
 pub(crate) mod addresses;
 pub(crate) mod backups;
@@ -7,11 +8,13 @@ pub(crate) mod contents;
 pub(crate) mod destination;
 pub(crate) mod dns;
 pub(crate) mod fitness;
+pub(crate) mod forecast;
 pub(crate) mod holds;
 pub(crate) mod hosts;
 pub(crate) mod hub;
 pub(crate) mod keys;
 pub(crate) mod machines;
+pub(crate) mod notice;
 pub(crate) mod owners;
 pub(crate) mod pause;
 pub(crate) mod placement;

@@ -1,7 +1,7 @@
 //! Works on hosted clusters of a real kube-apiserver, with real etcd: through the library, and
 //! through the `hcpctl` that cargo has built.
 //!
-//! Ignored tests run with `--all`. The tables in `hcp-runbooks/src/runbooks/model/` have their decisions, and other
+//! Ignored tests run with `--all`. The tables in `hcp-runbooks/src/runbooks/tests/` have their decisions, and other
 //! journeys have their usual effects.
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 

@@ -15,7 +15,7 @@ const SECTIONS: &[(&str, &str, &str)] = &[
     ("runtime::Part", "Status: checks that can be missing", "hcp/src/runtime/status/seen.rs"),
     ("runtime::Omission", "Status: why a check is missing", "hcp/src/runtime/status/seen.rs"),
     ("runtime::Event", "Events of serve", ""),
-    ("runbooks::Reason", "Restore, move and recovery: refusals, waits and warnings", "hcp-runbooks/src/runbooks/reason"),
+    ("runbooks::Reason", "Restore, move and recovery: refusals, waits and warnings", "hcp-runbooks/src/runbooks/data/reason"),
     ("etcd::ClusterState", "etcd: states of a cluster", "hcp-etcd/src/diagnosis/mod.rs"),
     ("etcd::MemberState", "etcd: states of a member", "hcp-etcd/src/diagnosis/mod.rs"),
     ("etcd::Evidence", "etcd: evidence against a member", "hcp-etcd/src/diagnosis/evidence.rs"),
@@ -136,7 +136,7 @@ fn comments(source: &str, name: &str) -> Meanings {
 /// Returns the text of each refusal and wait, or the sentence in the comment above it.
 fn problems() -> Meanings {
     let text = ["refusal", "wait", "risk"]
-        .map(|name| source(&format!("hcp-runbooks/src/runbooks/reason/{name}.rs")));
+        .map(|name| source(&format!("hcp-runbooks/src/runbooks/data/reason/{name}.rs")));
     let text = Regex::new(r"\\\n\s*").unwrap().replace_all(&text.concat(), "").into_owned();
     let reason = r#"(?:// (.*\.)\n)?    \w+ (?:\{[^}]*\}\s+)?= "([a-z0-9-]+)" \{\s+place: .*\s+problem: "(.*)","#;
     let value = Regex::new(r"\{(\w+)(:[^}]*)?\}").unwrap();

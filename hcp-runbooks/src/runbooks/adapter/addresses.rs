@@ -11,10 +11,10 @@ use super::connection::{Connection, unless_forbidden};
 use super::objects::Objects;
 use super::permissions::is_allowed;
 use crate::permissions::Request;
-use crate::runbooks::error::Fault;
-use crate::runbooks::view::addresses::{self, ExternalDns, RESTARTED};
-use crate::runbooks::view::object::{Collection, Meta, Object as _, ObjectId, items, text};
-use crate::runbooks::view::workloads::DEPLOYMENT;
+use crate::runbooks::data::error::Fault;
+use crate::runbooks::data::view::addresses::{self, ExternalDns, RESTARTED};
+use crate::runbooks::data::view::object::{Collection, Meta, Object as _, ObjectId, items, text};
+use crate::runbooks::data::view::workloads::DEPLOYMENT;
 
 const EXTERNAL_DNS: &str = "external-dns";
 

@@ -10,11 +10,11 @@ use serde_json::{Value, json};
 use super::connection::Connection;
 use super::objects::Objects;
 use super::script::{RESTORE_SCRIPT, script_container, with_container};
-use crate::runbooks::error::Fault;
+use crate::runbooks::data::error::Fault;
+use crate::runbooks::data::view::object::items;
+use crate::runbooks::data::view::roots::Roots;
+use crate::runbooks::data::view::workloads::{DEPLOYMENT, ETCD, RESTORE, SERVERS, STATEFUL_SET};
 use crate::runbooks::rules::fitness::ESSENTIAL;
-use crate::runbooks::view::object::items;
-use crate::runbooks::view::roots::Roots;
-use crate::runbooks::view::workloads::{DEPLOYMENT, ETCD, RESTORE, SERVERS, STATEFUL_SET};
 
 /// Tries a pod of each essential Deployment, and of etcd without and with the restore script.
 pub(super) async fn denials(at: Connection<'_>) -> Result<Vec<Denial>, Fault> {

@@ -10,12 +10,12 @@ use super::{
     addresses, capture, copy, etcd, hosted_nodes, hub, network, pausing, placement, preparers,
     remove, saved_roots, script, send, trial, trial_cluster,
 };
-use crate::runbooks::effect::{Effect, Outcome};
-use crate::runbooks::error::Fault;
-use crate::runbooks::view::hosts::protection;
-use crate::runbooks::view::machines::PAUSED;
-use crate::runbooks::view::object::{CAPI_CLUSTER, HAS_BEEN_AVAILABLE, ObjectId, RUN};
-use crate::runbooks::view::workloads::{RECOVERY_JOB, RESTORE};
+use crate::runbooks::data::effect::{Effect, Outcome};
+use crate::runbooks::data::error::Fault;
+use crate::runbooks::data::view::hosts::protection;
+use crate::runbooks::data::view::machines::PAUSED;
+use crate::runbooks::data::view::object::{CAPI_CLUSTER, HAS_BEEN_AVAILABLE, ObjectId, RUN};
+use crate::runbooks::data::view::workloads::{RECOVERY_JOB, RESTORE};
 
 /// The annotation of a Job that a runbook has suspended. Its value is the number of this format.
 const SUSPENDED: &str = "hcp/suspended";

@@ -5,15 +5,15 @@ use kube::ResourceExt as _;
 use kube::api::DynamicObject;
 use serde_json::json;
 
+use super::archive::Archive;
 use super::connection::Connection;
 use super::copy::fetch;
 use super::site;
-use crate::runbooks::archive::Archive;
-use crate::runbooks::effect::Outcome;
-use crate::runbooks::error::Fault;
-use crate::runbooks::view::object::{Object as _, ObjectId};
-use crate::runbooks::view::roots::Root;
-use crate::runbooks::view::workloads::STOPPED_REPLICAS;
+use crate::runbooks::data::effect::Outcome;
+use crate::runbooks::data::error::Fault;
+use crate::runbooks::data::view::object::{Object as _, ObjectId};
+use crate::runbooks::data::view::roots::Root;
+use crate::runbooks::data::view::workloads::STOPPED_REPLICAS;
 
 pub(super) async fn back_up(at: Connection<'_>, ids: &[ObjectId]) -> Result<Outcome, Fault> {
     let objects = attachment(at, ids).await?;

@@ -5,8 +5,8 @@ use hcp_etcd::kube::{HostedEtcd, KubeError};
 use kube::ResourceExt as _;
 
 use super::connection::Connection;
-use crate::runbooks::error::Fault;
-use crate::runbooks::view::etcd::{CERTIFICATES, Certificates};
+use crate::runbooks::data::error::Fault;
+use crate::runbooks::data::view::etcd::{CERTIFICATES, Certificates};
 
 pub(super) async fn view(at: Connection<'_>) -> Result<Certificates, Fault> {
     let secrets = at.in_plane("v1", "Secret");

@@ -17,21 +17,21 @@ use object_store::memory::InMemory;
 use tokio::sync::{Mutex, OnceCell};
 use tokio::time::Instant;
 
+use super::archive::{Amendments, Archive};
+use super::bundle::Bundle;
 use super::objects::Objects;
-use crate::runbooks::archive::{Amendments, Archive};
-use crate::runbooks::bundle::Bundle;
-use crate::runbooks::error::Fault;
-use crate::runbooks::location::{Location, Side};
-use crate::runbooks::notice::Notice;
-use crate::runbooks::options::RunOptions;
-use crate::runbooks::process::Process;
-use crate::runbooks::reason::Refusal;
-use crate::runbooks::timing::REQUEST_TIMEOUT;
-use crate::runbooks::view::heartbeats::Heartbeats;
-use crate::runbooks::view::machines::MACHINE_GROUPS;
-use crate::runbooks::view::object::{Collection, ObjectId};
-use crate::runbooks::view::site::SiteRecord;
-use crate::runbooks::view::workloads::{ETCD, STATEFUL_SET};
+use super::process::Process;
+use crate::runbooks::data::error::Fault;
+use crate::runbooks::data::location::{Location, Side};
+use crate::runbooks::data::options::RunOptions;
+use crate::runbooks::data::reason::Refusal;
+use crate::runbooks::data::timing::REQUEST_TIMEOUT;
+use crate::runbooks::data::view::heartbeats::Heartbeats;
+use crate::runbooks::data::view::machines::MACHINE_GROUPS;
+use crate::runbooks::data::view::object::{Collection, ObjectId};
+use crate::runbooks::data::view::site::SiteRecord;
+use crate::runbooks::data::view::workloads::{ETCD, STATEFUL_SET};
+use crate::runbooks::rules::notice::Notice;
 
 /// The servers and the settings of one process. The journal does not keep them.
 pub(crate) struct Connections {

@@ -14,15 +14,17 @@ use serde_json::{Value, json};
 use super::connection::Connection;
 use super::pool_status::{carry, copy_root};
 use super::{saved_roots, site};
-use crate::runbooks::effect::Origin;
-use crate::runbooks::error::Fault;
-use crate::runbooks::location::JOURNAL_LEASE;
-use crate::runbooks::view::hosts::{self, ASSISTED, METAL};
-use crate::runbooks::view::machines::{COPY_PAUSE, PAUSED};
-use crate::runbooks::view::object::{Collection, HYPERSHIFT, MANAGER, ObjectId, RUN, copy, ids};
-use crate::runbooks::view::roots::{COPY_PAUSED_UNTIL, Roots};
-use crate::runbooks::view::site::mapped;
-use crate::runbooks::view::workloads::{ETCD, STATEFUL_SET};
+use crate::runbooks::data::effect::Origin;
+use crate::runbooks::data::error::Fault;
+use crate::runbooks::data::location::JOURNAL_LEASE;
+use crate::runbooks::data::view::hosts::{self, ASSISTED, METAL};
+use crate::runbooks::data::view::machines::{COPY_PAUSE, PAUSED};
+use crate::runbooks::data::view::object::{
+    Collection, HYPERSHIFT, MANAGER, ObjectId, RUN, copy, ids,
+};
+use crate::runbooks::data::view::roots::{COPY_PAUSED_UNTIL, Roots};
+use crate::runbooks::data::view::site::mapped;
+use crate::runbooks::data::view::workloads::{ETCD, STATEFUL_SET};
 
 /// Creates the namespace of the roots and that of the control plane, unless they exist.
 pub(super) async fn namespaces(at: Connection<'_>) -> Result<(), Fault> {

@@ -7,8 +7,8 @@ use kube::api::{ListParams, LogParams};
 
 use super::connection::Connection;
 use super::exec::Container;
-use crate::runbooks::error::Fault;
-use crate::runbooks::view::workloads::{Disk, ETCD};
+use crate::runbooks::data::error::Fault;
+use crate::runbooks::data::view::workloads::{Disk, ETCD};
 
 /// Prints the free space, and then the size of each directory that a restore has left, in bytes.
 const MEASURE: &str = r#"data=${ETCD_DATA_DIR:-/var/lib/data}

@@ -9,11 +9,11 @@ use hcp_etcd::{Clock as _, Diagnosis, DiagnosisPolicy, History, SystemClock, dia
 use tokio::time::timeout;
 
 use super::connection::Connection;
-use crate::runbooks::effect::{Handover, Outcome};
-use crate::runbooks::error::Fault;
-use crate::runbooks::timing::REQUEST_TIMEOUT;
-use crate::runbooks::view::etcd::{Etcd, Repairs};
-use crate::runbooks::view::heartbeats::NODE_LEASES;
+use crate::runbooks::data::effect::{Handover, Outcome};
+use crate::runbooks::data::error::Fault;
+use crate::runbooks::data::timing::REQUEST_TIMEOUT;
+use crate::runbooks::data::view::etcd::{Etcd, Repairs};
+use crate::runbooks::data::view::heartbeats::NODE_LEASES;
 
 const LOG_TARGET: &str = "hcp::runbooks::adapter::etcd";
 

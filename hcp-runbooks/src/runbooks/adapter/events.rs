@@ -7,7 +7,7 @@ use k8s_openapi::api::core::v1::{Event, Pod};
 use kube::api::{ListParams, ObjectMeta};
 
 use super::connection::Connections;
-use crate::runbooks::reason::Wait;
+use crate::runbooks::data::reason::Wait;
 
 /// Returns a line with the newest Warning about the awaited workload, its pods or its claims.
 pub(crate) async fn explain(

@@ -8,8 +8,8 @@ use tokio::io::AsyncWrite;
 use tokio::time::timeout;
 
 use super::connection::Connection;
-use crate::runbooks::error::Fault;
-use crate::runbooks::timing::REQUEST_TIMEOUT;
+use crate::runbooks::data::error::Fault;
+use crate::runbooks::data::timing::REQUEST_TIMEOUT;
 
 /// The number of bytes that are buffered between a script and this process.
 pub(super) const BUFFER: usize = 256 << 10;

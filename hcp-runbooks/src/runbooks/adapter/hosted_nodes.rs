@@ -14,10 +14,10 @@ use serde_json::json;
 use super::connection::Connection;
 use super::network::with_client;
 use super::side_pod;
-use crate::runbooks::effect::Outcome;
-use crate::runbooks::error::Fault;
-use crate::runbooks::view::inventory::HostedNode;
-use crate::runbooks::view::object::MANAGER;
+use crate::runbooks::data::effect::Outcome;
+use crate::runbooks::data::error::Fault;
+use crate::runbooks::data::view::inventory::HostedNode;
+use crate::runbooks::data::view::object::MANAGER;
 
 /// The key with the list of Nodes. Its number is that of the format.
 const KEY: &str = "nodes-1.json";

@@ -4,8 +4,8 @@ use futures_util::future::try_join5;
 
 use super::connection::{Connection, unless_forbidden};
 use super::objects::Objects;
-use crate::runbooks::error::Fault;
-use crate::runbooks::view::hosts::{ASSISTED, Hosts, METAL};
+use crate::runbooks::data::error::Fault;
+use crate::runbooks::data::view::hosts::{ASSISTED, Hosts, METAL};
 
 pub(super) async fn view(at: Connection<'_>, namespace: &str) -> Result<Hosts, Fault> {
     let all = |api_version, kind| Objects::new(at.client, namespace, api_version, kind);

@@ -5,11 +5,11 @@ use serde_json::Value;
 
 use super::connection::{Connection, unless_forbidden};
 use super::objects::Objects;
-use crate::runbooks::error::Fault;
-use crate::runbooks::location::Side;
-use crate::runbooks::view::hub::{Attachment, HubChange, ManagedCluster};
-use crate::runbooks::view::object::{HYPERSHIFT, items, text};
-use crate::runbooks::view::workloads::DEPLOYMENT;
+use crate::runbooks::data::error::Fault;
+use crate::runbooks::data::location::Side;
+use crate::runbooks::data::view::hub::{Attachment, HubChange, ManagedCluster};
+use crate::runbooks::data::view::object::{HYPERSHIFT, items, text};
+use crate::runbooks::data::view::workloads::DEPLOYMENT;
 
 const ADDON_NAMESPACE: &str = "open-cluster-management-agent-addon";
 /// The annotation of a `HostedCluster` whose `ManagedCluster` has another name.

@@ -11,10 +11,10 @@ use tokio::task::spawn_blocking;
 
 use super::connection::Connection;
 use crate::objects::{Objects, ObjectsError, Selector};
-use crate::runbooks::error::Fault;
-use crate::runbooks::view::inventory::{HostedNode, Inventory, LiveKeys, has_condition};
-use crate::runbooks::view::object::text;
-use crate::runbooks::view::settings::key_name;
+use crate::runbooks::data::error::Fault;
+use crate::runbooks::data::view::inventory::{HostedNode, Inventory, LiveKeys, has_condition};
+use crate::runbooks::data::view::object::text;
+use crate::runbooks::data::view::settings::key_name;
 
 const PREFIX: &str = "/kubernetes.io/";
 

@@ -9,9 +9,9 @@ use kube::api::{Api, DeleteParams, ListParams};
 use super::connection::Connection;
 use crate::connect_hosted;
 use crate::kubeconfig::Error;
-use crate::runbooks::error::{Fault, RunbookError};
-use crate::runbooks::timing::REQUEST_TIMEOUT;
-use crate::runbooks::view::network::{Network, NetworkPod, OVN_NAMESPACE};
+use crate::runbooks::data::error::{Fault, RunbookError};
+use crate::runbooks::data::timing::REQUEST_TIMEOUT;
+use crate::runbooks::data::view::network::{Network, NetworkPod, OVN_NAMESPACE};
 
 pub(super) async fn view(at: Connection<'_>) -> Result<Network, Fault> {
     with_client(at, |hosted| async move {

@@ -13,9 +13,9 @@ use kube::core::PartialObjectMeta;
 use kube::{Client, ResourceExt as _};
 use serde_json::{Value, json};
 
-use crate::runbooks::error::Fault;
-use crate::runbooks::reason::Refusal;
-use crate::runbooks::view::object::{Collection, MANAGER, Meta, Object, RUN};
+use crate::runbooks::data::error::Fault;
+use crate::runbooks::data::reason::Refusal;
+use crate::runbooks::data::view::object::{Collection, MANAGER, Meta, Object, RUN};
 
 /// The number of attempts to delete an object before its controller changes it again.
 const DELETE_ATTEMPTS: usize = 100;

@@ -12,25 +12,25 @@ use kube::ResourceExt as _;
 use kube::api::{Api, ApiResource, DynamicObject, ListParams};
 
 use super::connection::{Connection, boxed};
+use super::failures::Failures;
 use super::objects::Objects;
 use super::{
     addresses, admission, certificates, copy, disks, etcd, hosted_nodes, hosts, hub, inventory,
     network, pausing, permissions, placement, saved_roots, script, site,
 };
-use crate::runbooks::decision::{Part, Probe, Seen, Views};
-use crate::runbooks::error::Fault;
-use crate::runbooks::failures::Failures;
-use crate::runbooks::location::JOURNAL_LEASE;
-use crate::runbooks::permissions::Permissions;
-use crate::runbooks::reason::Refusal;
-use crate::runbooks::view::hosts::HIVE;
-use crate::runbooks::view::machines::CapiObject;
-use crate::runbooks::view::object::{
+use crate::runbooks::data::decision::{Part, Probe, Seen, Views};
+use crate::runbooks::data::error::Fault;
+use crate::runbooks::data::location::JOURNAL_LEASE;
+use crate::runbooks::data::permissions::Permissions;
+use crate::runbooks::data::reason::Refusal;
+use crate::runbooks::data::view::hosts::HIVE;
+use crate::runbooks::data::view::machines::CapiObject;
+use crate::runbooks::data::view::object::{
     CAPI_CLUSTER, HYPERSHIFT, Meta, Namespace, Object, REMOVED, RUN, is_true, items, text,
 };
-use crate::runbooks::view::roots::Roots;
-use crate::runbooks::view::settings::{SIGNERS, hash};
-use crate::runbooks::view::workloads::{
+use crate::runbooks::data::view::roots::Roots;
+use crate::runbooks::data::view::settings::{SIGNERS, hash};
+use crate::runbooks::data::view::workloads::{
     API_SERVER, Claim, DEPLOYMENT, ETCD, RECOVERY_JOB, RecoveryJob, STATEFUL_SET, Workload,
     Workloads, runs,
 };

@@ -9,11 +9,11 @@ use serde_json::json;
 
 use super::connection::Connection;
 use crate::run_id::OWNER_PREFIX;
-use crate::runbooks::effect::{Outcome, PauseProof};
-use crate::runbooks::error::Fault;
-use crate::runbooks::reason::{Refusal, Wait};
-use crate::runbooks::view::object::HYPERSHIFT;
-use crate::runbooks::view::roots::Reconciliation;
+use crate::runbooks::data::effect::{Outcome, PauseProof};
+use crate::runbooks::data::error::Fault;
+use crate::runbooks::data::reason::{Refusal, Wait};
+use crate::runbooks::data::view::object::HYPERSHIFT;
+use crate::runbooks::data::view::roots::Reconciliation;
 
 const LOG_TARGET: &str = "hcp::runbooks::adapter::pausing";
 

@@ -8,12 +8,12 @@ use kube::Client;
 
 use super::connection::Connection;
 use crate::permissions::Request;
-use crate::runbooks::effect::joined;
-use crate::runbooks::error::Fault;
-use crate::runbooks::location::Side;
-use crate::runbooks::permissions::Permissions;
-use crate::runbooks::reason::Refusal;
-use crate::runbooks::view::object::Collection;
+use crate::runbooks::data::effect::joined;
+use crate::runbooks::data::error::Fault;
+use crate::runbooks::data::location::Side;
+use crate::runbooks::data::permissions::Permissions;
+use crate::runbooks::data::reason::Refusal;
+use crate::runbooks::data::view::object::Collection;
 
 /// Refuses with all requests that the client must not send.
 pub(super) async fn require(at: Connection<'_>, moved: &[Arc<Collection>]) -> Result<(), Fault> {

@@ -8,9 +8,9 @@ use serde_json::json;
 
 use super::connection::Connection;
 use super::objects::Objects;
-use crate::runbooks::error::Fault;
-use crate::runbooks::view::object::items;
-use crate::runbooks::view::placement::{ManagementNode, MemberVolume, Overdraft, WaitingPod};
+use crate::runbooks::data::error::Fault;
+use crate::runbooks::data::view::object::items;
+use crate::runbooks::data::view::placement::{ManagementNode, MemberVolume, Overdraft, WaitingPod};
 
 pub(super) async fn nodes(at: Connection<'_>) -> Result<Vec<ManagementNode>, Fault> {
     let nodes = Objects::new(at.client, "", "v1", "Node");

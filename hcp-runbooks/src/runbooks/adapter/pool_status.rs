@@ -1,6 +1,6 @@
 //! The part of a node pool's status that its operator reads back. The API server drops the status of a new object.
 //!
-//! `view/marks.tsv` names the fields. Without the condition `ReachedIgnitionEndpoint`, the operator
+//! `data/view/marks.tsv` names the fields. Without the condition `ReachedIgnitionEndpoint`, the operator
 //! stops updating the health check of an InPlace pool.
 
 use kube::ResourceExt as _;
@@ -8,9 +8,9 @@ use kube::api::{DynamicObject, Patch, PatchParams};
 use serde_json::json;
 
 use super::objects::Objects;
-use crate::runbooks::error::Fault;
-use crate::runbooks::view::roots::CANONICAL_IMAGES;
-use crate::runbooks::view::{marks, object};
+use crate::runbooks::data::error::Fault;
+use crate::runbooks::data::view::roots::CANONICAL_IMAGES;
+use crate::runbooks::data::view::{marks, object};
 
 /// Returns the copy of a `HostedCluster` or a node pool. That of a pool has the status that must move with it.
 pub(crate) fn copy_root(root: &DynamicObject) -> DynamicObject {

@@ -9,11 +9,11 @@ use super::connection::Connection;
 use super::exec::Container;
 use super::script::{RESTORE_SCRIPT, restore_container};
 use super::side_pod::{self, named};
-use crate::runbooks::effect::{Outcome, ScriptArguments};
-use crate::runbooks::error::Fault;
-use crate::runbooks::reason::Refusal;
-use crate::runbooks::view::object::MANAGER;
-use crate::runbooks::view::workloads::{ETCD, PREPARER, PREPARES, RESTORE};
+use crate::runbooks::data::effect::{Outcome, ScriptArguments};
+use crate::runbooks::data::error::Fault;
+use crate::runbooks::data::reason::Refusal;
+use crate::runbooks::data::view::object::MANAGER;
+use crate::runbooks::data::view::workloads::{ETCD, PREPARER, PREPARES, RESTORE};
 
 pub(super) async fn start(
     at: Connection<'_>,

@@ -12,12 +12,12 @@ use tokio::time::{Instant, sleep};
 use super::connection::Connection;
 use super::exec::Container;
 use super::side_pod::{self, named, phase};
-use crate::runbooks::error::Fault;
-use crate::runbooks::reason::Refusal;
-use crate::runbooks::timing::{POLL_INTERVAL, STEP_TIMEOUT};
-use crate::runbooks::view::object::{MANAGER, items};
-use crate::runbooks::view::survivors::MemberData;
-use crate::runbooks::view::workloads::{ETCD, failure};
+use crate::runbooks::data::error::Fault;
+use crate::runbooks::data::reason::Refusal;
+use crate::runbooks::data::timing::{POLL_INTERVAL, STEP_TIMEOUT};
+use crate::runbooks::data::view::object::{MANAGER, items};
+use crate::runbooks::data::view::survivors::MemberData;
+use crate::runbooks::data::view::workloads::{ETCD, failure};
 
 const READER: &str = "hcp-reader";
 const SCRATCH: &str = "/etc/restore-scratch";

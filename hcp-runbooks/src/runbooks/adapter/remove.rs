@@ -7,11 +7,11 @@ use serde_json::json;
 use tokio::time::Instant;
 
 use super::connection::{Connection, unless_forbidden};
-use crate::runbooks::effect::Removal;
-use crate::runbooks::error::Fault;
-use crate::runbooks::reason::Wait;
-use crate::runbooks::timing::STALL_TIMEOUT;
-use crate::runbooks::view::object::{HYPERSHIFT, REMOVED};
+use crate::runbooks::data::effect::Removal;
+use crate::runbooks::data::error::Fault;
+use crate::runbooks::data::reason::Wait;
+use crate::runbooks::data::timing::STALL_TIMEOUT;
+use crate::runbooks::data::view::object::{HYPERSHIFT, REMOVED};
 
 /// The finalizers of the operators in a control plane, which have been stopped.
 const OPERATOR_FINALIZERS: [&str; 5] = [

@@ -11,11 +11,11 @@ use serde_json::json;
 
 use super::connection::Connection;
 use super::pool_status::copy_root;
-use crate::runbooks::error::Fault;
-use crate::runbooks::reason::Refusal;
-use crate::runbooks::view::object::{Collection, HYPERSHIFT, Object as _, ObjectId};
-use crate::runbooks::view::roots::{Cluster, Pool, Roots};
-use crate::runbooks::view::settings::SAVED_ROOTS;
+use crate::runbooks::data::error::Fault;
+use crate::runbooks::data::reason::Refusal;
+use crate::runbooks::data::view::object::{Collection, HYPERSHIFT, Object as _, ObjectId};
+use crate::runbooks::data::view::roots::{Cluster, Pool, Roots};
+use crate::runbooks::data::view::settings::SAVED_ROOTS;
 
 /// Saves the objects. One with a new UID does not replace the saved one, because a tool may have
 /// created it from an old file.

@@ -10,12 +10,12 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use super::connection::Connection;
-use crate::runbooks::delivery::Delivery;
-use crate::runbooks::effect::ScriptArguments;
-use crate::runbooks::error::Fault;
-use crate::runbooks::reason::{Refusal, Wait};
-use crate::runbooks::view::object::{MANAGER, items};
-use crate::runbooks::view::workloads::{ETCD, RESTORE, STATEFUL_SET};
+use crate::runbooks::data::delivery::Delivery;
+use crate::runbooks::data::effect::ScriptArguments;
+use crate::runbooks::data::error::Fault;
+use crate::runbooks::data::reason::{Refusal, Wait};
+use crate::runbooks::data::view::object::{MANAGER, items};
+use crate::runbooks::data::view::workloads::{ETCD, RESTORE, STATEFUL_SET};
 
 /// The time in which all members must have downloaded the backup.
 pub(super) const URL_LIFETIME: Duration = Duration::from_secs(24 * 60 * 60);

@@ -16,11 +16,11 @@ use tokio::task::spawn_blocking;
 
 use super::connection::Connection;
 use super::exec::{BUFFER, Container};
-use crate::runbooks::effect::Outcome;
-use crate::runbooks::error::{Fault, RunbookError};
-use crate::runbooks::timing::POLL_INTERVAL;
-use crate::runbooks::view::object::items;
-use crate::runbooks::view::workloads::RESTORE;
+use crate::runbooks::data::effect::Outcome;
+use crate::runbooks::data::error::{Fault, RunbookError};
+use crate::runbooks::data::timing::POLL_INTERVAL;
+use crate::runbooks::data::view::object::items;
+use crate::runbooks::data::view::workloads::RESTORE;
 
 const LOG_TARGET: &str = "hcp::runbooks::adapter::send";
 

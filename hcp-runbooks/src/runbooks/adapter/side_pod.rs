@@ -7,10 +7,10 @@ use serde_json::{Value, json};
 
 use super::connection::Connection;
 use super::script::{list, script_container, script_volumes};
-use crate::runbooks::error::Fault;
-use crate::runbooks::location::JOURNAL_LEASE;
-use crate::runbooks::view::object::items;
-use crate::runbooks::view::workloads::ETCD;
+use crate::runbooks::data::error::Fault;
+use crate::runbooks::data::location::JOURNAL_LEASE;
+use crate::runbooks::data::view::object::items;
+use crate::runbooks::data::view::workloads::ETCD;
 
 /// Returns a pod with the image, the certificates and the nodes of etcd, but without its data and its place in the cluster.
 pub(super) fn like_etcd(

@@ -6,9 +6,9 @@ use kube::api::DynamicObject;
 
 use super::connection::{Connection, unless_forbidden};
 use super::objects::Objects;
-use crate::runbooks::error::Fault;
-use crate::runbooks::view::site::{FORMAT, OperatorFlags, SiteRecord};
-use crate::runbooks::view::workloads::{DEPLOYMENT, Workload};
+use crate::runbooks::data::error::Fault;
+use crate::runbooks::data::view::site::{FORMAT, OperatorFlags, SiteRecord};
+use crate::runbooks::data::view::workloads::{DEPLOYMENT, Workload};
 
 /// A role for one cluster's backups may lack these permissions. A plan names what is unknown.
 pub(super) async fn record(at: Connection<'_>) -> Result<SiteRecord, Fault> {

@@ -10,9 +10,9 @@ use serde_json::{Value, json};
 
 use super::connection::Connection;
 use super::side_pod;
-use crate::runbooks::effect::Scale;
-use crate::runbooks::error::Fault;
-use crate::runbooks::view::workloads::{DEPLOYMENT, STOPPED_AT, STOPPED_REPLICAS, Workload};
+use crate::runbooks::data::effect::Scale;
+use crate::runbooks::data::error::Fault;
+use crate::runbooks::data::view::workloads::{DEPLOYMENT, STOPPED_AT, STOPPED_REPLICAS, Workload};
 
 const LOG_TARGET: &str = "hcp::runbooks::adapter::stop";
 

@@ -6,10 +6,10 @@ use hcp_etcd::{Clock as _, SystemClock};
 
 use super::connection::Connection;
 use super::reader;
-use crate::runbooks::effect::joined;
-use crate::runbooks::error::Fault;
-use crate::runbooks::reason::Refusal;
-use crate::runbooks::view::survivors::MemberData;
+use crate::runbooks::data::effect::joined;
+use crate::runbooks::data::error::Fault;
+use crate::runbooks::data::reason::Refusal;
+use crate::runbooks::data::view::survivors::MemberData;
 
 pub(crate) async fn back_up(at: Connection<'_>, member: &str) -> Result<Backup, Fault> {
     let client = at.etcd().await?;

@@ -21,12 +21,12 @@ use super::send;
 use super::side_pod::{self, phase};
 use crate::NextAction;
 use crate::causes::causes;
-use crate::runbooks::error::Fault;
-use crate::runbooks::options::RunOptions;
-use crate::runbooks::reason::Refusal;
-use crate::runbooks::view::object::MANAGER;
-use crate::runbooks::view::settings::TRIAL;
-use crate::runbooks::view::workloads::{ETCD, distrusts_store, failure};
+use crate::runbooks::data::error::Fault;
+use crate::runbooks::data::options::RunOptions;
+use crate::runbooks::data::reason::Refusal;
+use crate::runbooks::data::view::object::MANAGER;
+use crate::runbooks::data::view::settings::TRIAL;
+use crate::runbooks::data::view::workloads::{ETCD, distrusts_store, failure};
 
 /// The annotation with a hash of the settings that a pod tries.
 const TRIES: &str = "hcp/tries";

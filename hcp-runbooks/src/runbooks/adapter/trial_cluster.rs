@@ -14,11 +14,11 @@ use tokio::time::Instant;
 
 use super::connection::Connection;
 use super::objects::Objects;
-use crate::runbooks::error::Fault;
-use crate::runbooks::reason::Refusal;
-use crate::runbooks::view::object::{ObjectId, copy, is_true};
-use crate::runbooks::view::roots::{COPY_PAUSED_UNTIL, obstacle};
-use crate::runbooks::view::settings::trial_cluster;
+use crate::runbooks::data::error::Fault;
+use crate::runbooks::data::reason::Refusal;
+use crate::runbooks::data::view::object::{ObjectId, copy, is_true};
+use crate::runbooks::data::view::roots::{COPY_PAUSED_UNTIL, obstacle};
+use crate::runbooks::data::view::settings::trial_cluster;
 
 /// The time in which the operator must judge. It downloads the release image for this.
 const VERDICT_TIMEOUT: Duration = Duration::from_secs(5 * 60);

@@ -3,8 +3,8 @@
 use hcp_core::jiff::Timestamp;
 
 use super::world::World;
-use crate::runbooks::decision::{Decision, Next, Seen, Views};
-use crate::runbooks::effect::Effect;
+use crate::runbooks::data::decision::{Decision, Next, Seen, Views};
+use crate::runbooks::data::effect::Effect;
 
 /// The reason why a process has not reached the end.
 #[derive(Debug)]

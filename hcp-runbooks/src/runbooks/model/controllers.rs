@@ -8,12 +8,12 @@ use serde_json::json;
 
 use super::samples::{self, CLUSTER_API, DEPLOYMENTS, MACHINES};
 use super::world::{Broken, DESTINATION, Data, SOURCE, World};
-use crate::runbooks::effect::ScriptArguments;
-use crate::runbooks::view::addresses::ExternalDns;
-use crate::runbooks::view::machines::CapiObject;
-use crate::runbooks::view::object::{Meta, Object as _};
-use crate::runbooks::view::roots::Availability;
-use crate::runbooks::view::workloads::{Claim, DEPLOYMENT, PodView, Script, Workload};
+use crate::runbooks::data::effect::ScriptArguments;
+use crate::runbooks::data::view::addresses::ExternalDns;
+use crate::runbooks::data::view::machines::CapiObject;
+use crate::runbooks::data::view::object::{Meta, Object as _};
+use crate::runbooks::data::view::roots::Availability;
+use crate::runbooks::data::view::workloads::{Claim, DEPLOYMENT, PodView, Script, Workload};
 
 impl World {
     pub(crate) fn settle(&mut self) {
@@ -23,7 +23,7 @@ impl World {
     }
 
     /// Lets half a minute pass.
-    pub(super) fn tick(&mut self) {
+    pub(crate) fn tick(&mut self) {
         self.now += SignedDuration::from_secs(30);
         if self.is_still {
             return;
@@ -114,7 +114,7 @@ impl World {
         etcd.has_script = false;
         self.hidden[side].script = None;
         // The operator takes a pool without a version or without machines for a new one.
-        let is_new = |pool: &crate::runbooks::view::roots::Pool| {
+        let is_new = |pool: &crate::runbooks::data::view::roots::Pool| {
             !pool.has_version || view.machines.is_empty()
         };
         if view.roots.pools.iter().any(|pool| pool.root.paused_until.is_none() && is_new(pool)) {
@@ -181,7 +181,7 @@ impl World {
         }
     }
 
-    pub(super) fn restart_dns(&mut self, side: usize) {
+    pub(crate) fn restart_dns(&mut self, side: usize) {
         self.hidden[side].has_stale_zone = false;
         if let ExternalDns::Installed { cache: Some(cache), .. } =
             &mut *self.views.sites[side].external_dns

@@ -9,15 +9,15 @@ use serde_json::json;
 use super::samples;
 use super::surroundings::protect;
 use super::world::{Broken, DESTINATION, Data, Hidden, SOURCE, World};
-use crate::runbooks::decision::{Failure, Seen, SiteView};
-use crate::runbooks::effect::{Effect, Handover, Origin, Outcome, ScriptArguments};
-use crate::runbooks::location::Side;
-use crate::runbooks::reason::Wait;
-use crate::runbooks::view::machines::COPY_PAUSE;
-use crate::runbooks::view::object::{Meta, Namespace, Object, ObjectId};
-use crate::runbooks::view::placement::NodeState;
-use crate::runbooks::view::roots::{Availability, COPY_PAUSED_UNTIL, Root, RunPause};
-use crate::runbooks::view::workloads::{PREPARER, PodView, Preparer, RecoveryJob, Script};
+use crate::runbooks::data::decision::{Failure, Seen, SiteView};
+use crate::runbooks::data::effect::{Effect, Handover, Origin, Outcome, ScriptArguments};
+use crate::runbooks::data::location::Side;
+use crate::runbooks::data::reason::Wait;
+use crate::runbooks::data::view::machines::COPY_PAUSE;
+use crate::runbooks::data::view::object::{Meta, Namespace, Object, ObjectId};
+use crate::runbooks::data::view::placement::NodeState;
+use crate::runbooks::data::view::roots::{Availability, COPY_PAUSED_UNTIL, Root, RunPause};
+use crate::runbooks::data::view::workloads::{PREPARER, PodView, Preparer, RecoveryJob, Script};
 
 impl World {
     #[expect(clippy::too_many_lines, reason = "one arm for each effect")]

@@ -5,14 +5,14 @@ use hcp_etcd::backup::Backup;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use serde_json::{Value, from_value, json};
 
-use crate::runbooks::decision::{Seen, SiteView};
-use crate::runbooks::location::Location;
-use crate::runbooks::view::inventory::{HostedNode, Inventory};
-use crate::runbooks::view::machines::CapiObject;
-use crate::runbooks::view::object::{Collection, HYPERSHIFT, Namespace, Object};
-use crate::runbooks::view::roots::{Cluster, Pool, Roots};
-use crate::runbooks::view::settings::{Setting, hash};
-use crate::runbooks::view::workloads::{API_SERVER, ETCD, EtcdSet, STATEFUL_SET, Workload};
+use crate::runbooks::data::decision::{Seen, SiteView};
+use crate::runbooks::data::location::Location;
+use crate::runbooks::data::view::inventory::{HostedNode, Inventory};
+use crate::runbooks::data::view::machines::CapiObject;
+use crate::runbooks::data::view::object::{Collection, HYPERSHIFT, Namespace, Object};
+use crate::runbooks::data::view::roots::{Cluster, Pool, Roots};
+use crate::runbooks::data::view::settings::{Setting, hash};
+use crate::runbooks::data::view::workloads::{API_SERVER, ETCD, EtcdSet, STATEFUL_SET, Workload};
 
 pub(crate) const CLUSTER_API: &str = "cluster-api";
 pub(crate) const DEPLOYMENTS: [(&str, i32); 4] =
@@ -113,7 +113,7 @@ pub(crate) fn operator(version: &str) -> Operator {
 }
 
 /// Returns a management cluster with nothing but HyperShift.
-pub(super) fn destination() -> SiteView {
+pub(crate) fn destination() -> SiteView {
     SiteView {
         identity: Seen::Known("destination".to_owned()),
         operator: Seen::Known(Some(Ok(operator("4.18")))),
@@ -123,7 +123,7 @@ pub(super) fn destination() -> SiteView {
 }
 
 /// Returns a management cluster with the hosted cluster, before its operators have run.
-pub(super) fn source() -> SiteView {
+pub(crate) fn source() -> SiteView {
     let owners = [machine_set("workers-1"), read("MachineHealthCheck", "workers", json!({}))];
     SiteView {
         identity: Seen::Known("source".to_owned()),

@@ -7,8 +7,8 @@ use hcp_etcd::backup::Backup;
 
 use super::attempt::{Exit, attempt};
 use super::world::World;
-use crate::runbooks::decision::{Decision, Next, Views};
-use crate::runbooks::error::{Fault, RunbookError};
+use crate::runbooks::data::decision::{Decision, Next, Views};
+use crate::runbooks::data::error::{Fault, RunbookError};
 
 #[derive(Clone)]
 pub(crate) struct SharedWorld(Arc<Mutex<World>>);

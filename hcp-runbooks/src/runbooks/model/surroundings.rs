@@ -4,12 +4,12 @@ use serde_json::json;
 
 use super::samples;
 use super::world::{Broken, SOURCE, World};
-use crate::runbooks::decision::SiteView;
-use crate::runbooks::view::hosts::Hosts;
-use crate::runbooks::view::hub::{Attachment, HubChange};
-use crate::runbooks::view::machines::CapiObject;
-use crate::runbooks::view::network::NetworkPod;
-use crate::runbooks::view::object::{Meta, Object, ObjectId};
+use crate::runbooks::data::decision::SiteView;
+use crate::runbooks::data::view::hosts::Hosts;
+use crate::runbooks::data::view::hub::{Attachment, HubChange};
+use crate::runbooks::data::view::machines::CapiObject;
+use crate::runbooks::data::view::network::NetworkPod;
+use crate::runbooks::data::view::object::{Meta, Object, ObjectId};
 
 impl World {
     /// Plays the provider, which takes any free host for a machine without an Agent.

@@ -6,7 +6,7 @@ use serde_json::{Value, from_value, json};
 
 use super::samples;
 use super::world::{Broken, SOURCE, World};
-use crate::runbooks::view::workloads::Disk;
+use crate::runbooks::data::view::workloads::Disk;
 
 pub(crate) const RUN: &str = "0000abcd";
 

@@ -10,13 +10,13 @@ use hcp_core::jiff::Timestamp;
 use hcp_etcd::backup::Backup;
 
 use super::samples;
-use crate::runbooks::decision::{Decision, Failure, Part, Probe, Seen, SiteView, Views};
-use crate::runbooks::effect::ScriptArguments;
-use crate::runbooks::location::Side;
-use crate::runbooks::move_cluster::state::Backups;
-use crate::runbooks::view::network::NetworkPod;
-use crate::runbooks::view::roots::Cluster;
-use crate::runbooks::view::workloads::{EtcdSet, Workload};
+use crate::runbooks::data::decision::{Decision, Failure, Part, Probe, Seen, SiteView, Views};
+use crate::runbooks::data::effect::ScriptArguments;
+use crate::runbooks::data::location::Side;
+use crate::runbooks::data::view::network::NetworkPod;
+use crate::runbooks::data::view::roots::Cluster;
+use crate::runbooks::data::view::workloads::{EtcdSet, Workload};
+use crate::runbooks::procedures::move_cluster::state::Backups;
 
 pub(crate) const SOURCE: usize = 0;
 pub(crate) const DESTINATION: usize = 1;
@@ -201,7 +201,7 @@ impl World {
     }
 
     /// Answers a question with a parameter. All other parts are always known.
-    pub(super) fn answer(&mut self, side: Side, part: Part) {
+    pub(crate) fn answer(&mut self, side: Side, part: Part) {
         let side = side.index();
         match part {
             Part::Probe(probe @ Probe::UsesUrl(_)) => {

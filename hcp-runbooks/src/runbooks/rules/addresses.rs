@@ -1,12 +1,12 @@
 //! Checks that the names, addresses and ports of a cluster can follow it, and takes them from a side.
 
 use super::sides::Sides;
-use crate::runbooks::decision::{Decision, Site, refuse_each};
-use crate::runbooks::effect::{Effect, joined};
-use crate::runbooks::reason::Refusal;
-use crate::runbooks::view::addresses::ExternalDns;
-use crate::runbooks::view::object::ids;
-use crate::runbooks::view::roots::Cluster;
+use crate::runbooks::data::decision::{Decision, Site, refuse_each};
+use crate::runbooks::data::effect::{Effect, joined};
+use crate::runbooks::data::reason::Refusal;
+use crate::runbooks::data::view::addresses::ExternalDns;
+use crate::runbooks::data::view::object::ids;
+use crate::runbooks::data::view::roots::Cluster;
 
 /// Returns the node ports that move with a cluster.
 pub(crate) fn node_ports(site: Site<'_>) -> Decision<Vec<i64>> {

@@ -3,8 +3,8 @@
 use hcp_etcd::ClusterId;
 use hcp_etcd::backup::{Backup, Flaw, Flawed, Loss};
 
-use crate::runbooks::decision::{Decision, Site, refuse, refuse_each};
-use crate::runbooks::reason::Refusal;
+use crate::runbooks::data::decision::{Decision, Site, refuse, refuse_each};
+use crate::runbooks::data::reason::Refusal;
 
 /// Returns the backups, the newest first. Refuses if this version cannot read one, which may be the newest.
 pub(crate) fn all(site: Site<'_>) -> Decision<&[Backup]> {

@@ -6,12 +6,14 @@ use std::collections::BTreeSet;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 
 use super::sides::Sides;
-use crate::runbooks::decision::{Decision, Site, refuse_each};
-use crate::runbooks::effect::{Effect, Removal};
-use crate::runbooks::reason::Refusal;
-use crate::runbooks::view::object::{HYPERSHIFT, Meta, Object as _, ObjectId, ids, leaves_first};
-use crate::runbooks::view::roots::Root;
-use crate::runbooks::view::settings::{SIGNERS, Setting};
+use crate::runbooks::data::decision::{Decision, Site, refuse_each};
+use crate::runbooks::data::effect::{Effect, Removal};
+use crate::runbooks::data::reason::Refusal;
+use crate::runbooks::data::view::object::{
+    HYPERSHIFT, Meta, Object as _, ObjectId, ids, leaves_first,
+};
+use crate::runbooks::data::view::roots::Root;
+use crate::runbooks::data::view::settings::{SIGNERS, Setting};
 
 /// Returns `true` if these roots name or own a Secret or ConfigMap. Older backups need a
 /// retired encryption key, for example. The operator writes those that a status names.

@@ -4,11 +4,11 @@ use super::fitness::ESSENTIAL;
 use super::refill::etcd_set;
 use super::{configuration, hosts, workloads};
 use crate::BackupGap;
-use crate::runbooks::decision::{Decision, Site, all_of, refuse, refuse_each};
-use crate::runbooks::reason::Refusal;
-use crate::runbooks::view::object::{Collection, Object as _, ObjectId, ids};
-use crate::runbooks::view::platform::NodeHome;
-use crate::runbooks::view::roots::Cluster;
+use crate::runbooks::data::decision::{Decision, Site, all_of, refuse, refuse_each};
+use crate::runbooks::data::reason::Refusal;
+use crate::runbooks::data::view::object::{Collection, Object as _, ObjectId, ids};
+use crate::runbooks::data::view::platform::NodeHome;
+use crate::runbooks::data::view::roots::Cluster;
 
 /// Returns the objects of a whole backup. Refuses if no cluster could be rebuilt from them.
 pub(crate) fn of_cluster(site: Site<'_>) -> Decision<Vec<ObjectId>> {

@@ -6,11 +6,13 @@ use hcp_core::version::ReleaseVersion;
 use super::hosts;
 use super::refill::etcd_set;
 use super::sides::Sides;
-use crate::runbooks::decision::{Decision, Probe, Site, all_of, if_answered, refuse, refuse_each};
-use crate::runbooks::reason::Refusal;
-use crate::runbooks::view::machines::CapiObject;
-use crate::runbooks::view::object::Object;
-use crate::runbooks::view::roots::Cluster;
+use crate::runbooks::data::decision::{
+    Decision, Probe, Site, all_of, if_answered, refuse, refuse_each,
+};
+use crate::runbooks::data::reason::Refusal;
+use crate::runbooks::data::view::machines::CapiObject;
+use crate::runbooks::data::view::object::Object;
+use crate::runbooks::data::view::roots::Cluster;
 
 /// Refuses if no operator would start the cluster on this side.
 pub(crate) fn operator_is_up(site: Site<'_>) -> Decision {

@@ -6,11 +6,11 @@
 use hcp_core::jiff::SignedDuration;
 
 use super::addresses::managed_names;
-use crate::runbooks::decision::{Decision, Probe, Site, if_answered, wait};
-use crate::runbooks::effect::Effect;
-use crate::runbooks::reason::Wait;
-use crate::runbooks::view::addresses::{DnsCache, ExternalDns};
-use crate::runbooks::view::roots::Cluster;
+use crate::runbooks::data::decision::{Decision, Probe, Site, if_answered, wait};
+use crate::runbooks::data::effect::Effect;
+use crate::runbooks::data::reason::Wait;
+use crate::runbooks::data::view::addresses::{DnsCache, ExternalDns};
+use crate::runbooks::data::view::roots::Cluster;
 
 /// The time that one update of the zone takes.
 const UPDATE: SignedDuration = SignedDuration::from_secs(10);

@@ -1,11 +1,11 @@
 //! The one check of a control plane. Runbooks make it in both directions: before they start an API,
 //! remove a side, or report success.
 
-use crate::runbooks::decision::{Decision, Next, Site, if_answered, refuse, wait};
-use crate::runbooks::reason::{Refusal, Remedy, Wait};
-use crate::runbooks::view::etcd::Health;
-use crate::runbooks::view::roots::Availability;
-use crate::runbooks::view::workloads::API_SERVER;
+use crate::runbooks::data::decision::{Decision, Next, Site, if_answered, refuse, wait};
+use crate::runbooks::data::reason::{Refusal, Remedy, Wait};
+use crate::runbooks::data::view::etcd::Health;
+use crate::runbooks::data::view::roots::Availability;
+use crate::runbooks::data::view::workloads::API_SERVER;
 
 /// The Deployments without which a cluster does not work. The operator reports `Available` before it creates most of them.
 pub(crate) const ESSENTIAL: [&str; 7] = [

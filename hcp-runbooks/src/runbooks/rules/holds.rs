@@ -2,11 +2,11 @@
 
 use hcp_core::pause::RESTORE_HOLD;
 
-use crate::runbooks::decision::{Decision, Site};
-use crate::runbooks::effect::{Effect, every_one};
-use crate::runbooks::reason::Risk;
-use crate::runbooks::view::machines::CapiObject;
-use crate::runbooks::view::object::Object as _;
+use crate::runbooks::data::decision::{Decision, Site};
+use crate::runbooks::data::effect::{Effect, every_one};
+use crate::runbooks::data::reason::Risk;
+use crate::runbooks::data::view::machines::CapiObject;
+use crate::runbooks::data::view::object::Object as _;
 
 pub(crate) fn is_held(machine: &CapiObject) -> bool {
     machine.paused_by.as_ref().is_some_and(|by| by.starts_with(RESTORE_HOLD))

@@ -3,12 +3,12 @@
 
 use super::machines::set_pause;
 use super::sides::Sides;
-use crate::runbooks::decision::{Decision, Probe, Site, all_of, refuse, refuse_each, wait};
-use crate::runbooks::effect::{Effect, Removal, joined};
-use crate::runbooks::reason::{Refusal, Wait};
-use crate::runbooks::view::hosts::{Agent, Hosts};
-use crate::runbooks::view::machines::{COPY_PAUSE, CapiObject};
-use crate::runbooks::view::object::{Object as _, ObjectId, ids};
+use crate::runbooks::data::decision::{Decision, Probe, Site, all_of, refuse, refuse_each, wait};
+use crate::runbooks::data::effect::{Effect, Removal, joined};
+use crate::runbooks::data::reason::{Refusal, Wait};
+use crate::runbooks::data::view::hosts::{Agent, Hosts};
+use crate::runbooks::data::view::machines::{COPY_PAUSE, CapiObject};
+use crate::runbooks::data::view::object::{Object as _, ObjectId, ids};
 
 /// Returns the namespace of the Agents, as the `HostedCluster` on this side names it.
 pub(crate) fn namespace(site: Site<'_>) -> Decision<Option<&str>> {

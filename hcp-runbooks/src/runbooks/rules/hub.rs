@@ -2,10 +2,10 @@
 
 use hcp_core::jiff::SignedDuration;
 
-use crate::runbooks::decision::{Decision, Site, refuse, wait};
-use crate::runbooks::effect::Effect;
-use crate::runbooks::reason::{Refusal, Wait};
-use crate::runbooks::view::hub::{Attachment, HubChange, ManagedCluster};
+use crate::runbooks::data::decision::{Decision, Site, refuse, wait};
+use crate::runbooks::data::effect::Effect;
+use crate::runbooks::data::reason::{Refusal, Wait};
+use crate::runbooks::data::view::hub::{Attachment, HubChange, ManagedCluster};
 
 /// The time in which the addon has dealt with the end of a `HostedCluster`.
 const ADDON_DELAY: SignedDuration = SignedDuration::from_mins(1);

@@ -3,8 +3,8 @@
 use hcp_etcd::backup::Backup;
 use serde_json::json;
 
-use crate::runbooks::decision::{Decision, Probe, Site, all_of, if_answered, refuse};
-use crate::runbooks::reason::Refusal;
+use crate::runbooks::data::decision::{Decision, Probe, Site, all_of, if_answered, refuse};
+use crate::runbooks::data::reason::Refusal;
 
 /// Refuses if the API server lacks a key of the backup, or loses it when the pause ends.
 pub(crate) fn are_known(site: Site<'_>, backup: &Backup) -> Decision {

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use crate::runbooks::decision::{Decision, Site, wait};
-use crate::runbooks::effect::Effect;
-use crate::runbooks::reason::Wait;
-use crate::runbooks::view::machines::{COPY_PAUSE, CapiObject};
-use crate::runbooks::view::object::{Object as _, leaves_first};
-use crate::runbooks::view::roots::Pool;
+use crate::runbooks::data::decision::{Decision, Site, wait};
+use crate::runbooks::data::effect::Effect;
+use crate::runbooks::data::reason::Wait;
+use crate::runbooks::data::view::machines::{COPY_PAUSE, CapiObject};
+use crate::runbooks::data::view::object::{Object as _, leaves_first};
+use crate::runbooks::data::view::roots::Pool;
 
 /// The seconds in which a kubelet that reaches the API has renewed its Lease twice.
 const LISTENING_SECONDS: i64 = 25;

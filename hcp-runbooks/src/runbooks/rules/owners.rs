@@ -3,10 +3,10 @@
 use hcp_core::ShellCommand;
 use serde_json::{Value, json};
 
-use crate::runbooks::decision::{Decision, Site, refuse};
-use crate::runbooks::effect::some_of;
-use crate::runbooks::reason::Refusal;
-use crate::runbooks::view::object::{HYPERSHIFT, Object as _};
+use crate::runbooks::data::decision::{Decision, Site, refuse};
+use crate::runbooks::data::effect::some_of;
+use crate::runbooks::data::reason::Refusal;
+use crate::runbooks::data::view::object::{HYPERSHIFT, Object as _};
 
 /// Refuses while a root has the marks of an owner. A tool that still syncs writes them again after
 /// the printed command, so the next plan refuses, too.

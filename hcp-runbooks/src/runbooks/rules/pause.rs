@@ -1,11 +1,11 @@
 //! Makes sure that a run's pause holds before it stops an API. Without the pause, the operator
 //! starts what the run has stopped.
 
-use crate::runbooks::decision::{Decision, Site, refuse_each, wait, without_waiting};
-use crate::runbooks::effect::{Effect, some_of};
-use crate::runbooks::reason::{Refusal, Wait};
-use crate::runbooks::view::object::Object as _;
-use crate::runbooks::view::roots::Root;
+use crate::runbooks::data::decision::{Decision, Site, refuse_each, wait, without_waiting};
+use crate::runbooks::data::effect::{Effect, some_of};
+use crate::runbooks::data::reason::{Refusal, Wait};
+use crate::runbooks::data::view::object::Object as _;
+use crate::runbooks::data::view::roots::Root;
 
 /// The seconds for which a pause must have held. An ACM policy that polls does so every ten seconds.
 const PROBATION_SECONDS: i64 = 15;

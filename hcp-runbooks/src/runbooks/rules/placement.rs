@@ -7,11 +7,11 @@ use std::collections::BTreeSet;
 
 use hcp_etcd::internal::scheduling::{obstacle, obstacle_to_member};
 
-use crate::runbooks::decision::{Decision, Site, if_answered};
-use crate::runbooks::effect::some_of;
-use crate::runbooks::reason::Unplaced;
-use crate::runbooks::view::placement::{Demands, ManagementNode, NodeState};
-use crate::runbooks::view::workloads::{ETCD, PodView, Workload};
+use crate::runbooks::data::decision::{Decision, Site, if_answered};
+use crate::runbooks::data::effect::some_of;
+use crate::runbooks::data::reason::Unplaced;
+use crate::runbooks::data::view::placement::{Demands, ManagementNode, NodeState};
+use crate::runbooks::data::view::workloads::{ETCD, PodView, Workload};
 
 /// Returns the nodes, or none if they cannot be read. The forecast names that gap.
 fn nodes(site: Site<'_>) -> Decision<&[ManagementNode]> {

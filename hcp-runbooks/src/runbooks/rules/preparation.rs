@@ -6,11 +6,11 @@ use super::fitness::health;
 use super::placement::unplaced_members;
 use super::refill::{Refill, etcd_set};
 use super::workloads::{has_ready_pods, scale, states_of, stop_etcd};
-use crate::runbooks::decision::{Decision, Next, Probe, Site, if_answered, wait};
-use crate::runbooks::effect::{Effect, Outcome, joined};
-use crate::runbooks::reason::Wait;
-use crate::runbooks::view::placement::{ManagementNode, NodeState};
-use crate::runbooks::view::workloads::{ETCD, PREPARER, PodView, Preparer, Script};
+use crate::runbooks::data::decision::{Decision, Next, Probe, Site, if_answered, wait};
+use crate::runbooks::data::effect::{Effect, Outcome, joined};
+use crate::runbooks::data::reason::Wait;
+use crate::runbooks::data::view::placement::{ManagementNode, NodeState};
+use crate::runbooks::data::view::workloads::{ETCD, PREPARER, PodView, Preparer, Script};
 
 /// The minutes in which a pod must have started.
 const START_MINUTES: i64 = 2;

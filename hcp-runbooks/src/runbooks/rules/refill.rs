@@ -7,10 +7,10 @@ use hcp_etcd::backup::Backup;
 
 use super::fitness::health;
 use super::workloads::{has_ready_pods, scale, states_of, stop_etcd};
-use crate::runbooks::decision::{Decision, Probe, Site, refuse, wait};
-use crate::runbooks::effect::{Effect, ScriptArguments};
-use crate::runbooks::reason::{Refusal, Wait};
-use crate::runbooks::view::workloads::{EtcdSet, PodView, Script};
+use crate::runbooks::data::decision::{Decision, Probe, Site, refuse, wait};
+use crate::runbooks::data::effect::{Effect, ScriptArguments};
+use crate::runbooks::data::reason::{Refusal, Wait};
+use crate::runbooks::data::view::workloads::{EtcdSet, PodView, Script};
 
 /// The minutes that a pod gets for the script when enough others have run it.
 pub(crate) const STRAGGLER_MINUTES: i64 = 5;

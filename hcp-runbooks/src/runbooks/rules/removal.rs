@@ -1,10 +1,10 @@
 //! Removes a control plane from a side. All that it stands for stays: instances, hosts and volumes.
 
 use super::{configuration, hosts};
-use crate::runbooks::decision::{Decision, Site, refuse};
-use crate::runbooks::effect::Effect;
-use crate::runbooks::reason::Refusal;
-use crate::runbooks::view::roots::Root;
+use crate::runbooks::data::decision::{Decision, Site, refuse};
+use crate::runbooks::data::effect::Effect;
+use crate::runbooks::data::reason::Refusal;
+use crate::runbooks::data::view::roots::Root;
 
 /// Refuses if the control-plane namespace has data of the cluster's users, which no backup has.
 pub(crate) fn has_no_user_volumes(site: Site<'_>) -> Decision {

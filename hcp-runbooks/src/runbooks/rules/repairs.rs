@@ -1,9 +1,9 @@
 //! Keeps automatic repairs away from an etcd that a runbook works on.
 
-use crate::runbooks::decision::{Decision, Site, wait};
-use crate::runbooks::effect::Effect;
-use crate::runbooks::reason::Wait;
-use crate::runbooks::view::workloads::RecoveryJob;
+use crate::runbooks::data::decision::{Decision, Site, wait};
+use crate::runbooks::data::effect::Effect;
+use crate::runbooks::data::reason::Wait;
+use crate::runbooks::data::view::workloads::RecoveryJob;
 
 /// The beginning of each hands-off annotation that a runbook writes. This is a stored format.
 const RUNBOOK_PREFIX: &str = "a runbook";

@@ -1,6 +1,6 @@
 //! [`Sides`]: the two places between which a cluster is copied.
 
-use crate::runbooks::decision::Site;
+use crate::runbooks::data::decision::Site;
 
 /// The sides of a move, or the archive and the destination of a recovery.
 #[derive(Clone, Copy)]

@@ -3,8 +3,8 @@
 use hcp_etcd::backup::Backup;
 
 use crate::quantity::bytes;
-use crate::runbooks::decision::{Decision, Site, if_answered, refuse, refuse_each};
-use crate::runbooks::reason::{Refusal, Remedy};
+use crate::runbooks::data::decision::{Decision, Site, if_answered, refuse, refuse_each};
+use crate::runbooks::data::reason::{Refusal, Remedy};
 
 /// The size of one file of the write-ahead log, in bytes.
 const LOG: u64 = 64_000_000;

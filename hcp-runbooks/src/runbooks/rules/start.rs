@@ -1,9 +1,9 @@
 //! The help that a new control plane needs before it can start.
 
-use crate::runbooks::decision::{Decision, Site};
-use crate::runbooks::effect::Effect;
-use crate::runbooks::view::object::Object as _;
-use crate::runbooks::view::roots::Cluster;
+use crate::runbooks::data::decision::{Decision, Site};
+use crate::runbooks::data::effect::Effect;
+use crate::runbooks::data::view::object::Object as _;
+use crate::runbooks::data::view::roots::Cluster;
 
 /// Gives the copy of a cluster what the operators would wait for in vain.
 pub(crate) fn assist(site: Site<'_>, copy: &Cluster) -> Decision {

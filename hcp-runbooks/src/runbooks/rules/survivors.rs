@@ -3,9 +3,9 @@
 use hcp_etcd::backup::Backup;
 
 use super::{backups, placement};
-use crate::runbooks::decision::{Decision, Site};
-use crate::runbooks::reason::Unplaced;
-use crate::runbooks::view::survivors::{MemberData, Survivors};
+use crate::runbooks::data::decision::{Decision, Site};
+use crate::runbooks::data::reason::Unplaced;
+use crate::runbooks::data::view::survivors::{MemberData, Survivors};
 
 /// Returns the data that can be seen without a pod on the volumes, and the newest good backup.
 pub(crate) fn find(site: Site<'_>) -> Decision<Survivors> {

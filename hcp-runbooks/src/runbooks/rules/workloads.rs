@@ -1,10 +1,12 @@
 //! Stops and starts Deployments and stateful sets.
 
 use super::placement;
-use crate::runbooks::decision::{Decision, Site, all_of, refuse_each, wait};
-use crate::runbooks::effect::{Effect, Scale, joined, some_of};
-use crate::runbooks::reason::{Refusal, Wait};
-use crate::runbooks::view::workloads::{ETCD, PodView, SERVERS, STATEFUL_SET, Script, Workload};
+use crate::runbooks::data::decision::{Decision, Site, all_of, refuse_each, wait};
+use crate::runbooks::data::effect::{Effect, Scale, joined, some_of};
+use crate::runbooks::data::reason::{Refusal, Wait};
+use crate::runbooks::data::view::workloads::{
+    ETCD, PodView, SERVERS, STATEFUL_SET, Script, Workload,
+};
 
 /// Stops these workloads, and waits until their pods have ended.
 pub(crate) fn stop<'a>(

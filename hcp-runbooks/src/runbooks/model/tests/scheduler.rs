@@ -4,11 +4,11 @@
 use hcp_core::jiff::Timestamp;
 use serde_json::{from_value, json};
 
-use crate::runbooks::decision::SiteView;
+use crate::runbooks::data::decision::SiteView;
+use crate::runbooks::data::view::etcd::{Member, MemberStatus};
+use crate::runbooks::data::view::placement::{ManagementNode, MemberVolume, NodeState};
+use crate::runbooks::data::view::workloads::{API_SERVER, Claim, PodView, Script, Workload};
 use crate::runbooks::model::world::World;
-use crate::runbooks::view::etcd::{Member, MemberStatus};
-use crate::runbooks::view::placement::{ManagementNode, MemberVolume, NodeState};
-use crate::runbooks::view::workloads::{API_SERVER, Claim, PodView, Script, Workload};
 
 const HOST: &str = "kubernetes.io/hostname";
 

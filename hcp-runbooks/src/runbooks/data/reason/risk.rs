@@ -1,0 +1,212 @@
+//! Everything that a plan or a result warns of. The worst comes first. Programs rely on the ids.
+
+use hcp_core::jiff::SignedDuration;
+
+use hcp_etcd::internal::commands::undo_rollout;
+use hcp_etcd::internal::references::MissingReference;
+
+use super::commands::{on_side, remedy_command, restart_dns};
+use super::text::reasons;
+use crate::GitOps;
+use crate::NextAction::{MapImage, RepairEtcd, SkipDnsRestart, StopGracefully};
+use crate::runbooks::data::location::Side;
+use hcp_etcd::internal::scheduling::Unplaced;
+
+reasons! {
+    /// A consequence that a person must know of. It does not stop the run.
+    Risk(cluster, namespace):
+
+    MajorityLost { members: String } = "majority-lost" {
+        place: "StatefulSet {namespace}/etcd",
+        problem: "no running node reaches the volumes of {members}, so the start of etcd will wait",
+        remedy: "bring a node back, or follow the commands that this step prints; do not delete any claim until then",
+    }
+    StartDenied { side: Side, name: String, answer: String } = "start-denied" {
+        place: "{namespace}/{name} on the {side}",
+        problem: "once stopped, {name} cannot start on the {side}, because the API server denies its \
+            pods: {answer}",
+        remedy: "exempt namespace {namespace} from that policy, or repair the webhook",
+    }
+    StartLacksReference { name: String, cause: MissingReference, remedy: &'static str } = "start-lacks-reference" {
+        place: "{namespace}/{name}",
+        problem: "once stopped, {name} cannot start, because {cause}",
+        remedy: "{remedy}",
+    }
+    TemplateUnproven { name: String } = "template-unproven" {
+        place: "Deployment {namespace}/{name}",
+        problem: "{name} is being rolled out, and no pod with the new template is ready yet",
+        remedy: "if the new pods do not start, revert the change while the restore waits",
+        commands: [undo_rollout(namespace, "deployment", name)],
+    }
+    CopyDenied { answer: String } = "copy-denied" {
+        place: "the destination",
+        problem: "the destination denies a dry run of the cluster's objects: {answer}",
+        remedy: "change that policy on the destination, unless it only asks for Secrets that the run copies",
+    }
+    OriginUnproven = "origin-unproven" {
+        place: "the store",
+        problem: "the backup has no OpenShift id, and is not from the etcd that runs now, so it may be \
+            from another cluster with the name {cluster}",
+        remedy: "look at its Nodes and namespaces first, with `hcpctl backup get {cluster}`",
+    }
+    AdmissionUnproven { name: String, answer: String } = "admission-unproven" {
+        place: "{namespace}/{name}",
+        problem: "the dry run of a pod of {name} has failed, but its controller may get another \
+            answer: {answer}",
+        remedy: "check whether this applies to controllers; or plan as a user who may impersonate the \
+            service accounts of kube-system",
+    }
+    TooFewNodes { found: usize, members: usize } = "too-few-nodes" {
+        place: "the nodes of the destination",
+        problem: "the destination has nodes for {found} of etcd's {members} members",
+        remedy: "add ready nodes that fit the selector, the tolerations and the zones of etcd",
+    }
+    NoDefaultClass = "no-default-storage-class" {
+        place: "the destination",
+        problem: "etcd names no storage class, and the destination has no default one",
+        remedy: "mark a StorageClass as the default, or create volumes without a class",
+    }
+    EndpointStays = "endpoint-stays" {
+        place: "the network of the nodes",
+        problem: "on Azure, an existing private endpoint keeps pointing at the old site",
+        remedy: "delete the private endpoint before the control plane starts",
+    }
+    PoolsRoll { pools: String } = "pools-roll" {
+        place: "Deployment hypershift/operator on the destination",
+        problem: "the destination has another mirror, so it will roll all nodes of {pools}",
+        remedy: "to avoid that, give its operator the --registry-overrides of the source",
+    }
+    MachinesOutdated { machines: String } = "machines-outdated" {
+        place: "the store",
+        problem: "the data have no ready Node for {machines}, so the recovery may wait for ever",
+        remedy: "when the other nodes have reported, go on without the missing nodes",
+    }
+    NoOidcBucket = "no-oidc-bucket" {
+        place: "Deployment hypershift/operator on the destination",
+        problem: "the destination has no OIDC bucket, so its operator will report an error",
+        remedy: "install the operator with the --oidc-storage-provider-s3 flags of the source",
+    }
+    OidcBucketDiffers { issuer: String, bucket: String } = "oidc-bucket-differs" {
+        place: "HostedCluster {cluster}",
+        problem: "the IAM roles trust {issuer}, but the destination uploads to the bucket {bucket}",
+        remedy: "keep the old bucket; if its documents are gone, copy the documents of the new bucket into the old bucket",
+    }
+    DnsStaysCached { lifetime: SignedDuration } = "dns-stays-cached" {
+        place: "Deployment hypershift/external-dns on the destination",
+        problem: "the cache of external DNS can prolong the downtime by {lifetime:#}, and this run \
+            may not restart it",
+        remedy: "when the old records are gone, run this on the destination",
+        commands: [on_side(Side::Destination, restart_dns())],
+    }
+    EndpointReplaced = "endpoint-replaced" {
+        place: "the network of the nodes",
+        problem: "the destination replaces the private endpoint, and no test has covered that",
+        remedy: "move a test cluster first",
+    }
+    ReleaseDiffers { saved: String, running: String } = "release-differs" {
+        place: "HostedCluster {cluster}",
+        problem: "the data are from OpenShift {saved}, but the control plane has {running}",
+        remedy: "prefer a backup of that release; otherwise, check the ClusterOperators afterwards",
+    }
+    VolumesGone { claims: String } = "volumes-gone" {
+        place: "the hosted cluster {cluster}",
+        problem: "claims come back whose volumes were deleted since the backup: {claims}",
+        remedy: "afterwards, delete these claims, or restore their disks",
+    }
+    VolumesForgotten { volumes: String } = "volumes-forgotten" {
+        place: "the hosted cluster {cluster}",
+        problem: "disks that are newer than the backup lose their PersistentVolumes: {volumes}",
+        remedy: "take a backup first, from which you can read these objects",
+    }
+    MachinesHeld { nodes: String } = "machines-held" {
+        place: "the Machines in {namespace}",
+        problem: "the Nodes {nodes} are not known to be ready, so their Machines stay paused",
+        remedy: "restart their kubelets, and run this command; it releases only Machines whose Node is ready",
+        commands: [remedy_command("release-machines", cluster)],
+    }
+    NodesAbsent { nodes: String } = "nodes-absent" {
+        place: "the hosted cluster {cluster}",
+        problem: "the Nodes {nodes} are not known to be ready",
+        remedy: "restart their kubelets, so that they register again",
+    }
+    NodesNewer { nodes: String, remedy: &'static str } = "nodes-newer" {
+        place: "the hosted cluster {cluster}",
+        problem: "the backup has no ready Node for the machines of {nodes}",
+        remedy: "{remedy}",
+    }
+    MemberLeft { member: String, cause: String } = "member-left" {
+        place: "Pod {namespace}/{member}",
+        problem: "etcd has to serve without {member}, because {cause}",
+        remedy: "after the restore, give its pod a node; if it does not join, replace it with `hcpctl \
+            etcd repair {cluster}`, which needs a new volume; until then, one more failure can stop the API",
+        next: [RepairEtcd],
+    }
+    NoWayBack { name: String, cause: Unplaced } = "undo-cannot-start" {
+        place: "{namespace}/{name} on the source",
+        problem: "an undo could not start {name} on the source, because {cause}",
+    }
+    RoomContested { pods: String } = "room-contested" {
+        place: "the nodes of the management cluster",
+        problem: "nodes are full, and these pods may take the place of the stopped ones: {pods}",
+        remedy: "add a node first",
+    }
+    QuotaOverdrawn { quota: String, resource: String } = "quota-overdrawn" {
+        place: "ResourceQuota {namespace}/{quota}",
+        problem: "ResourceQuota {quota} is exceeded for {resource}, so stopped pods may not return",
+        remedy: "raise the quota first",
+    }
+    OwnerMayUnpause { owner: GitOps, objects: String } = "owner-may-unpause" {
+        place: "HostedCluster {cluster}",
+        problem: "{owner} owns {objects}, and may remove the pause",
+        remedy: "make that tool ignore spec.pausedUntil, or switch off its sync for this run",
+    }
+    KeyRotates = "key-rotates" {
+        place: "HostedCluster {cluster}",
+        problem: "the encryption key is being rotated, and the operator drops the old key when the rotation ends",
+        remedy: "if the API serves, wait for the end of the key rotation",
+    }
+    JobsRepeat { jobs: String } = "jobs-repeat" {
+        place: "the hosted cluster {cluster}",
+        problem: "work that was done since the backup may run again: {jobs}",
+    }
+    NodesOrphaned { nodes: String } = "nodes-orphaned" {
+        place: "the hosted cluster {cluster}",
+        problem: "the restored data have Nodes without a Machine: {nodes}",
+        remedy: "delete the Nodes whose instances are gone, unless a cloud controller does",
+    }
+    AuditEventsLost = "audit-events-lost" {
+        place: "HostedCluster {cluster}",
+        problem: "the fast stop loses the audit events that the webhook has not received yet",
+        remedy: "to keep the audit events, stop the API servers gracefully, which takes 70 seconds",
+        next: [StopGracefully],
+    }
+    PartsBroken { names: String } = "parts-broken" {
+        place: "the Deployments in {namespace} on the source",
+        problem: "these parts had no ready pod on the source, and may stay broken: {names}",
+    }
+    ImageFollows { image: String } = "image-follows-mirror" {
+        place: "StatefulSet {namespace}/etcd on the destination",
+        problem: "the sites have different mirrors, so etcd pulls {image}, unless you map it",
+        next: [MapImage],
+    }
+    DnsRestart = "dns-restart" {
+        place: "Deployment hypershift/external-dns on the destination",
+        problem: "the run restarts external DNS on the destination, which all its clusters share, \
+            to empty its cache",
+        next: [SkipDnsRestart],
+    }
+    // A recovery would leave work for a person, which the text names.
+    ManualWork { what: String } = "manual-work" {
+        place: "HostedCluster {cluster}",
+        problem: "{what}",
+    }
+    // The backup or the recording has a limit that does not prevent a recovery.
+    Noticed { what: String } = "notice" {
+        place: "HostedCluster {cluster}",
+        problem: "{what}",
+    }
+    NotChecked { what: &'static str, cause: String } = "not-checked" {
+        place: "HostedCluster {cluster}",
+        problem: "{what} could not be checked: {cause}",
+    }
+}

@@ -1,0 +1,357 @@
+//! Everything that a step can wait for. Programs rely on the ids.
+
+use super::commands::{fence, placing, restart_dns};
+use super::remedy::{ANEW, GIVE_UP, Remedy};
+use super::text::reasons;
+use crate::NextAction::{
+    ExpectNodes, GiveStoreCa, GiveUpDestination, LeaveSilentNodes, MoveAddressesByHand,
+    RestoreAnew, SkipNetworkRestart,
+};
+use crate::runbooks::data::location::Side;
+use crate::runbooks::data::view::workloads::{ETCD, PREPARER, RECOVERY_JOB};
+use hcp_etcd::internal::scheduling::Unplaced;
+
+reasons! {
+    /// The part of a step's goal that is missing.
+    Wait(cluster, namespace):
+
+    OldRecordsRemain = "old-records-remain" {
+        place: "the DNS zone of {cluster}",
+        problem: "external DNS on the other side must delete its records first",
+    }
+    DnsCached { side: Side } = "dns-cached" {
+        place: "Deployment hypershift/external-dns on the {side}",
+        problem: "no node reaches the {side}, whose external DNS may have the old records in its cache",
+        remedy: "when these records are gone, run this on the {side}",
+        commands on side: [restart_dns()],
+    }
+    // Requests
+    // A request to a Kubernetes API, etcd or the store has failed, and is repeated.
+    RequestFailed { cause: String } = "request-failed" {
+        place: "Namespace {namespace}",
+        problem: "{cause}",
+    }
+    SlowAnswers = "slow-answers" {
+        place: "Namespace {namespace}",
+        problem: "a Kubernetes API or etcd answers slowly, or not at all",
+    }
+    ChangeReverted { side: Side, change: String } = "change-reverted" {
+        place: "Namespace {namespace} on the {side}",
+        problem: "a change on the {side} was reverted ({change})",
+        remedy: "if this goes on, stop the tool that reverts the change",
+    }
+
+    // Operators
+    PauseUnconfirmed { side: Side, gaps: String } = "pause-unconfirmed" {
+        place: "HostedCluster {cluster} on the {side}",
+        problem: "waiting for the operators",
+        details: "{gaps}",
+    }
+    // The operators have not confirmed the end of the pause.
+    UnpauseUnconfirmed { side: Side, problem: String } = "unpause-unconfirmed" {
+        place: "HostedCluster {cluster} on the {side}",
+        problem: "{problem}",
+    }
+    PauseIsNew = "pause-is-new" {
+        place: "HostedCluster {cluster}",
+        problem: "watching for some seconds whether the pause holds; the API is not stopped yet",
+    }
+    RecoveryJobRuns { side: Side } = "recovery-job-runs" {
+        place: "Job {namespace}/etcd-recovery on the {side}",
+        problem: "HyperShift's Job etcd-recovery must stop",
+    }
+    OperatorNotReady { side: Side } = "operator-not-ready" {
+        place: "Deployment hypershift/operator on the {side}",
+        problem: "Deployment hypershift/operator on the {side} has no ready pod",
+        remedy: "repair the operator",
+    }
+    PausedByPerson { side: Side, name: String, until: String } = "paused-by-person" {
+        place: "{name} on the {side}",
+        problem: "somebody has paused {name} (pausedUntil: {until}), so its status is old",
+        remedy: "unpause {name}",
+    }
+    ClusterUnavailable { side: Side, message: String } = "cluster-unavailable" {
+        place: "HostedCluster {cluster} on the {side}",
+        problem: "the cluster is not available: {message}",
+    }
+    OperatorFails { side: Side, condition: String } = "operator-fails" {
+        place: "HostedCluster {cluster} on the {side}",
+        problem: "the operator cannot start the control plane: {condition}",
+        remedy: "if this lasts, remove the cause",
+    }
+    ClusterUnseen { side: Side } = "cluster-unseen" {
+        place: "HostedCluster {cluster} on the {side}",
+        problem: "the operator has not reconciled the cluster yet",
+    }
+    RoutesMissing = "routes-missing" {
+        place: "Namespace {namespace} on the source",
+        problem: "the operators have not created the routes and load balancers again",
+    }
+    AddressesCannotFollow { cause: String } = "addresses-cannot-follow" {
+        place: "HostedCluster {cluster} on the destination",
+        problem: "the routes of the source cannot be deleted yet: {cause}",
+        remedy: "remove the cause, or state that you point DNS at the destination yourself",
+        next: [MoveAddressesByHand],
+    }
+    AddonMustPass = "addon-must-pass" {
+        place: "the hub of MCE or ACM",
+        problem: "the ManagedCluster keeps its deletion protection for a minute, so that MCE does not delete it",
+    }
+    GoingBack { cause: String } = "going-back" {
+        place: "HostedCluster {cluster} on the destination",
+        problem: "the move is being undone now: {cause}",
+    }
+    // The old control-plane namespace is being deleted, but something holds it.
+    NamespaceRemains { side: Side, conditions: String } = "namespace-remains" {
+        place: "Namespace {namespace} on the {side}",
+        problem: "{conditions}",
+    }
+
+    // Pods
+    PodsMustEnd { side: Side, pods: String } = "pods-must-end" {
+        place: "Namespace {namespace} on the {side}",
+        problem: "{pods} must terminate",
+    }
+    PodsDoNotEnd { side: Side, pods: String } = "pods-do-not-end" {
+        place: "Namespace {namespace} on the {side}",
+        problem: "{pods} must terminate",
+        remedy: "if a node is dead, switch it off, and delete its pod with --force",
+    }
+    NodeMustBeOff { side: Side, node: String, pods: String } = "node-must-be-off" {
+        place: "Node {node} on the {side}",
+        problem: "node {node} does not answer, so its pods do not terminate: {pods}",
+        remedy: "bring the node back; or make sure that the node is switched off, and confirm that it is off",
+        commands on side: fence(cluster, node),
+    }
+    PodUnplaced { name: String, cause: Unplaced, remedy: &'static str } = "pod-unplaced" {
+        place: "{namespace}/{name}",
+        problem: "{name} cannot start, because {cause}",
+        remedy: "{remedy}",
+        commands: placing(cause, cluster),
+    }
+    MajorityGone { members: String } = "majority-gone" {
+        place: "StatefulSet {namespace}/etcd",
+        problem: "etcd cannot get a quorum, because {members} have lost their nodes, or lack the data",
+        remedy: "bring the node back that has failed last; or {ANEW}",
+        next: [RestoreAnew],
+    }
+    NodesReturn { nodes: String } = "nodes-return" {
+        place: "the hosted cluster {cluster}",
+        problem: "the API serves; waiting for the kubelets of {nodes}",
+    }
+    PodsOutdated { side: Side } = "pods-outdated" {
+        place: "StatefulSet {namespace}/etcd on the {side}",
+        problem: "waiting for the pods of etcd to restart",
+    }
+    PodsNotReady { side: Side, name: String, ready: i32, replicas: i32, problems: String }
+    = "pods-not-ready" {
+        place: "{namespace}/{name} on the {side}",
+        problem: "{ready} of {replicas} pods of {name} are ready{problems}",
+    }
+    PodsMissing { side: Side, count: i32, replicas: i32 } = "pods-missing" {
+        place: "StatefulSet {namespace}/etcd on the {side}",
+        problem: "{count} of {replicas} pods of etcd are there",
+    }
+    ScriptRuns { side: Side, problems: String } = "script-runs" {
+        place: "StatefulSet {namespace}/etcd on the {side}",
+        problem: "the init container hcp-restore has not finished{problems}",
+    }
+    StepGivenUp { cause: String } = "step-given-up" {
+        place: "StatefulSet {namespace}/etcd",
+        problem: "given up, because {cause}; the pods of etcd will unpack the backup themselves",
+    }
+    CertificatesMissing = "certificates-missing" {
+        place: "the Secrets in {namespace}",
+        problem: "the control-plane operator has not issued the new certificates of etcd yet",
+        remedy: "if this lasts, read the log of that operator",
+    }
+    BackupUnpacks { pods: String } = "backup-unpacks" {
+        place: "Namespace {namespace}",
+        problem: "the backup is on its way to {pods}; the API is not stopped yet",
+    }
+    DownloadUntrusted { side: Side, pod: String } = "download-untrusted" {
+        place: "Pod {namespace}/{pod} on the {side}",
+        problem: "{pod} cannot download the backup",
+        remedy: "etcd does not trust the store, so give its certificate authority, and resume the run",
+        next: [GiveStoreCa],
+    }
+    DeploymentDown { side: Side, name: String } = "deployment-down" {
+        place: "Deployment {namespace}/{name} on the {side}",
+        problem: "{name} has no ready pod",
+        remedy: "look at its pods, and at those of kube-apiserver, which it may wait for; if it \
+            stays without replicas, look for a pause that this run has not made",
+    }
+    DeploymentMissing { name: String } = "deployment-missing" {
+        place: "Deployment {namespace}/{name} on the destination",
+        problem: "Deployment {name} is missing or stopped on the destination",
+        remedy: "look at the log of control-plane-operator there; if no operator creates {name}, \
+            create it there yourself, or delete it on the source",
+    }
+
+    // etcd
+    MemberSilent { side: Side, member: String, table: String } = "member-silent" {
+        place: "Pod {namespace}/{member} on the {side}",
+        problem: "{member} does not answer this program, so the data cannot be compared",
+        details: "{table}",
+    }
+    StoresDiffer { side: Side, table: String } = "stores-differ" {
+        place: "StatefulSet {namespace}/etcd on the {side}",
+        problem: "the members do not hold the same restored data",
+        details: "{table}",
+    }
+    AlarmInBackup { side: Side } = "alarm-in-backup" {
+        place: "StatefulSet {namespace}/etcd on the {side}",
+        problem: "an alarm was raised when the backup was taken, and must be disarmed",
+    }
+    EtcdAlarm { side: Side, table: String } = "etcd-alarm" {
+        place: "StatefulSet {namespace}/etcd on the {side}",
+        problem: "etcd has an alarm, and refuses writes",
+        remedy: "remove the cause, and disarm the alarm",
+        details: "{table}",
+    }
+    EtcdDown { side: Side, table: String } = "etcd-down" {
+        place: "StatefulSet {namespace}/etcd on the {side}",
+        problem: "etcd does not serve",
+        details: "{table}",
+    }
+    OldDataDown { table: String } = "old-data-down" {
+        place: "StatefulSet {namespace}/etcd",
+        problem: "etcd does not serve",
+        remedy: "if the old data are gone, {ANEW}",
+        details: "{table}",
+        next: [RestoreAnew],
+    }
+    MembersUnhealthy { side: Side, healthy: i32, members: i32, table: String }
+    = "members-unhealthy" {
+        place: "StatefulSet {namespace}/etcd on the {side}",
+        problem: "{healthy} of {members} members of etcd are healthy",
+        remedy: "repair the other members",
+        details: "{table}",
+    }
+    HistoryHidden { side: Side, remedy: Remedy } = "history-hidden" {
+        place: "StatefulSet {namespace}/etcd on the {side}",
+        problem: "etcd on the {side} does not answer this program, so it cannot be checked for new writes",
+        remedy: "start etcd there or repair the connection, or {remedy}",
+        next: remedy.actions(),
+    }
+    // The backup of the destination fails.
+    DestinationBackupFails { cause: String } = "destination-backup-fails" {
+        place: "StatefulSet {namespace}/etcd on the destination",
+        problem: "{cause}",
+        remedy: "if etcd there is lost, {GIVE_UP}",
+        next: [GiveUpDestination],
+    }
+
+    // Nodes
+    NodesUncounted { side: Side, pool: String, condition: String } = "nodes-uncounted" {
+        place: "NodePool {pool} on the {side}",
+        problem: "NodePool {pool} reports no nodes while {condition}",
+    }
+    NodesMissing { side: Side, pool: String, ready: i64, wanted: i64 } = "nodes-missing" {
+        place: "NodePool {pool} on the {side}",
+        problem: "{ready} of {wanted} nodes of {pool} have found the {side}",
+        remedy: "if no more come, check DNS, the conditions of the pool, and the Machines in {namespace}: a paused \
+            one does not report its node; if an instance has died, expect fewer nodes, and go on",
+        next: [ExpectNodes],
+    }
+    HeartbeatMissing { side: Side, machine: String } = "heartbeat-missing" {
+        place: "Machine {namespace}/{machine} on the {side}",
+        problem: "waiting for a heartbeat of the node of Machine {machine}",
+        remedy: "if none reaches the {side} in a minute, check DNS, the conditions of its pool, \
+            and that the Machine is not paused",
+    }
+    NodesMustReport = "nodes-must-report" {
+        place: "HostedCluster {cluster} on the source",
+        problem: "the nodes need two minutes to report",
+    }
+    NetworkRestarts { node: String } = "network-restarts" {
+        place: "Namespace openshift-ovn-kubernetes in the hosted cluster",
+        problem: "the OVN pods of node {node} are starting again",
+        remedy: "if this lasts, look at these pods, or go on without the restart",
+        next: [SkipNetworkRestart],
+    }
+
+    // Hosts
+    AgentsMissing { machines: String } = "agents-missing" {
+        place: "Namespace {namespace} on the destination",
+        problem: "these machines have no Agent on the destination, and would install other hosts: \
+            {machines}",
+        remedy: "read the log of the Assisted Service there; before MCE 2.9, it deletes the Agents \
+            that it does not know",
+    }
+    HostMustDetach { side: Side, host: String } = "host-must-detach" {
+        place: "{host} on the {side}",
+        problem: "Metal3 on the {side} must detach {host}",
+        remedy: "if this lasts, check that the Bare Metal Operator runs",
+    }
+    AgentsRemain { side: Side, agents: String } = "agents-remain" {
+        place: "Namespace {namespace} on the {side}",
+        problem: "the Assisted Service on the {side} must forget the Agents {agents}",
+        remedy: "if this lasts, check that the Assisted Service runs",
+    }
+
+    // A recovery
+    Listening = "listening" {
+        place: "HostedCluster {cluster} on the destination",
+        problem: "listening for the heartbeats of the nodes",
+    }
+    NodesSilent { machines: String, hosts: String } = "nodes-silent" {
+        place: "Namespace {namespace} on the destination",
+        problem: "the nodes of these machines have not reported: {machines}",
+        remedy: "check that they reach the destination at {hosts}; if the instances are gone, \
+                 go on without their nodes",
+        next: [LeaveSilentNodes],
+    }
+    NoNodeReports { addresses: String } = "no-node-reports" {
+        place: "HostedCluster {cluster} on the destination",
+        problem: "no node of {cluster} reaches the destination",
+        remedy: "point {addresses} at the destination; if all nodes are gone, go on without them",
+        next: [LeaveSilentNodes],
+    }
+    SuccessorHasNoNode { addresses: String } = "successor-has-no-node" {
+        place: "HostedCluster {cluster} on the destination",
+        problem: "waiting for a heartbeat of a node on the destination",
+        remedy: "if none comes in a minute, point {addresses} at the destination",
+    }
+    RunUnfinished = "run-unfinished" {
+        place: "Lease {namespace}/hcp-runbook on the destination",
+        problem: "a move or a recovery on the destination has not ended, and may still need the source",
+        remedy: "finish that move or recovery first",
+    }
+    MachineUnadopted { machine: String } = "machine-unadopted" {
+        place: "Machine {namespace}/{machine} on the destination",
+        problem: "Machine {machine} has no node with a heartbeat yet",
+        remedy: "if this lasts, look at its conditions; if its instance has died, delete the \
+                 Machine",
+    }
+}
+
+impl Wait {
+    /// Returns the side and the name of the workload whose Events may explain the wait. An empty
+    /// name stands for the whole control plane.
+    pub(crate) fn workload(&self) -> Option<(Side, &str)> {
+        Some(match self {
+            Self::PodsNotReady { side, name, .. } | Self::DeploymentDown { side, name } => {
+                (*side, name)
+            }
+            Self::PodsOutdated { side }
+            | Self::PodsMissing { side, .. }
+            | Self::ScriptRuns { side, .. }
+            | Self::MemberSilent { side, .. }
+            | Self::EtcdDown { side, .. }
+            | Self::MembersUnhealthy { side, .. } => (*side, ETCD),
+            Self::PodsMustEnd { side, .. }
+            | Self::PodsDoNotEnd { side, .. }
+            | Self::ClusterUnavailable { side, .. } => (*side, ""),
+            Self::RecoveryJobRuns { side } => (*side, RECOVERY_JOB),
+            Self::PauseUnconfirmed { side, .. } | Self::UnpauseUnconfirmed { side, .. } => {
+                (*side, "control-plane-operator")
+            }
+            Self::BackupUnpacks { .. } => (Side::Only, PREPARER),
+            Self::PodUnplaced { name, .. } => (Side::Only, name),
+            Self::HeartbeatMissing { side, machine } => (*side, machine),
+            Self::MachineUnadopted { machine } => (Side::Destination, machine),
+            _ => return None,
+        })
+    }
+}

@@ -1,0 +1,7 @@
+//! The course that all runbooks share: the Lease, the journal, and the loop of a step.
+//! Imports `adapter` and the folders below it.
+
+pub(super) mod driver;
+pub(super) mod journal;
+pub(super) mod key;
+pub(super) mod step_loop;

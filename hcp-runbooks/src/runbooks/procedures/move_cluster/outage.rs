@@ -1,0 +1,103 @@
+//! The estimate of the outage, and its limit: a move whose destination has not served goes back by itself.
+
+use std::time::Duration;
+
+use hcp_core::jiff::{SignedDuration, Timestamp};
+
+use super::context::Look;
+use super::state::{Event, MoveState};
+use super::table::{Step, Transfer};
+use crate::runbooks::data::decision::{Decision, Next, if_answered, refuse};
+use crate::runbooks::data::error::Fault;
+use crate::runbooks::data::location::Location;
+use crate::runbooks::data::options::MoveChoices;
+use crate::runbooks::data::outage::{Estimate, Starts};
+use crate::runbooks::data::reason::Refusal;
+use crate::runbooks::data::steps::RunState as _;
+use crate::runbooks::data::timing::ATTEMPT_TIMEOUT;
+
+/// The longest gap between a ready API and the first look at its nodes that counts as downtime.
+const UNWATCHED_SECONDS: i64 = 120;
+/// The time in which a node that reaches the API has renewed its Lease twice.
+const SILENT_SECONDS: i64 = 25;
+
+/// Returns the expected outage of a move that has not stopped the API yet.
+pub(crate) fn estimate(look: Look<'_>) -> Decision<Option<Estimate>> {
+    let state = look.state;
+    if state.is_undo() || state.transfer == Transfer::Whole || state.phase.has_reached(Step::BackUp)
+    {
+        return Ok(None);
+    }
+    let members = if_answered(look.source.etcd())?.into_iter().flat_map(|etcd| &etcd.members);
+    let size = members.filter_map(|member| Some(member.status.as_ref().ok()?.db_size)).max();
+    let starts = Starts::of(look.source.workloads()?);
+    let has_balancers = !look.source.load_balancers()?.is_empty();
+    Ok(size.map(|size| starts.moving(size).with_load_balancers(has_balancers)))
+}
+
+/// Returns the time at which the first node has reached the side that stays. `None` if this process
+/// has resumed the run much later, and found the nodes there.
+pub(super) fn reached(look: Look<'_>) -> Decision<Option<Timestamp>> {
+    let (site, downtime) = (look.staying(), look.state.downtime);
+    let (Some(stop), Some(listening)) = (downtime.since, *site.listening_since()?) else {
+        return Ok(None);
+    };
+    let ready = downtime.longest.unwrap_or(0).cast_signed();
+    let was_watched = listening.duration_since(stop).as_secs() - ready < UNWATCHED_SECONDS;
+    let follows_silence =
+        |heard: Timestamp| heard.duration_since(listening).as_secs() > SILENT_SECONDS;
+    Ok(site.first_heartbeat()?.filter(|heard| was_watched || follows_silence(*heard)))
+}
+
+/// Returns the end of the caller's patience, while the API is down and the destination has not served.
+fn deadline(state: &MoveState, choices: &MoveChoices) -> Option<Timestamp> {
+    let phase = state.phase;
+    if state.is_undo() || !phase.has_reached(Step::BackUp) || phase.has_reached(Step::Unpublish) {
+        return None;
+    }
+    // An older version has not noted the stop.
+    let since = state.downtime.since.or_else(|| state.backup().map(|backup| backup.time))?;
+    since.checked_add(SignedDuration::from_secs(choices.max_outage_seconds?.into())).ok()
+}
+
+/// Turns a wait into a refusal when the time is over. A step that can end still does.
+pub(super) fn limit(look: Look<'_>, decision: Decision<Event>) -> Decision<Event> {
+    if deadline(look.state, look.choices).is_none_or(|end| look.source.now < end) {
+        return decision;
+    }
+    let cause = match decision {
+        Err(Next::Wait(wait)) => wait.describe(look.source.location()).problem,
+        Err(Next::Unreachable(failure)) => failure.text,
+        other => return other,
+    };
+    refuse(Refusal::OutageTooLong { cause })
+}
+
+/// Returns the time for one attempt, so that a slow transfer cannot outlast the limit by much.
+pub(crate) fn time_left(
+    state: &MoveState,
+    choices: &MoveChoices,
+    now: Timestamp,
+) -> Option<(Duration, Refusal)> {
+    let left =
+        Duration::try_from(deadline(state, choices)?.duration_since(now)).unwrap_or_default();
+    let cause = format!("step {} is still running", state.number_of(state.step()));
+    Some((left.max(ATTEMPT_TIMEOUT), Refusal::OutageTooLong { cause }))
+}
+
+/// Returns the state from which the move goes back. With a limit, no stop may leave the API down.
+pub(crate) fn retreat(
+    state: &MoveState,
+    choices: &MoveChoices,
+    fault: &Fault,
+    location: &Location,
+) -> Option<(MoveState, String)> {
+    deadline(state, choices)?;
+    let cause = match fault {
+        Fault::Refused(refusals) => refusals.first()?.describe(location).problem,
+        Fault::Stuck(_, wait) => wait.describe(location).problem,
+        // This process has lost its Lease, or cannot write the journal.
+        Fault::Waiting(_) | Fault::Failed(..) => return None,
+    };
+    Some((MoveState { went_back_for: Some(cause.clone()), ..state.clone() }, cause))
+}

@@ -1,0 +1,69 @@
+//! [`Hindrance`]: what is broken besides etcd, and what a restore does about it.
+
+use std::fmt;
+
+use hcp_core::OPERATOR_NAMESPACE;
+use serde::Serialize;
+
+use super::table::{Step, WITH_SCRIPT};
+use crate::runbooks::data::decision::{Decision, Site, if_answered};
+use crate::runbooks::data::steps::number;
+use crate::runbooks::data::view::object::Object as _;
+
+/// A problem outside etcd. The plan reports it, and still allows the restore.
+#[derive(Debug, PartialEq, Eq, Serialize)]
+#[serde(tag = "id", rename_all = "kebab-case")]
+pub(crate) enum Hindrance {
+    ClusterBlocked { condition: String },
+    PoolBlocked { pool: String, condition: String },
+    OperatorDown { deployment: String },
+}
+
+/// Returns the conditions at which the operators stop, and the operators that cannot confirm a pause.
+pub(crate) fn all(site: Site<'_>) -> Decision<Vec<Hindrance>> {
+    let blocked = site.reconciliation()?.blocked_by.clone();
+    let mut found =
+        Vec::from_iter(blocked.map(|condition| Hindrance::ClusterBlocked { condition }));
+    found.extend(site.roots()?.pools.iter().filter_map(|pool| {
+        Some(Hindrance::PoolBlocked {
+            pool: pool.id().name.clone(),
+            condition: pool.blocked_by.clone()?,
+        })
+    }));
+    // A restore needs no permission in the namespace of HyperShift.
+    if if_answered(site.operator_is_down())? == Some(&true) {
+        found
+            .push(Hindrance::OperatorDown { deployment: format!("{OPERATOR_NAMESPACE}/operator") });
+    }
+    if let Some(own) =
+        site.workloads()?.deployment("control-plane-operator").filter(|own| own.ready == 0)
+    {
+        found.push(Hindrance::OperatorDown {
+            deployment: format!("{}/{}", site.location().namespace, own.name),
+        });
+    }
+    Ok(found)
+}
+
+impl fmt::Display for Hindrance {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let pause = number(WITH_SCRIPT, &Step::Pause);
+        let unpause = number(WITH_SCRIPT, &Step::Unpause);
+        match self {
+            Self::ClusterBlocked { condition } => write!(
+                f,
+                "the operator does not update the cluster while {condition}\n  Step {pause} does not wait for the node pools, and step {unpause} unpauses the control plane itself."
+            ),
+            Self::PoolBlocked { pool, condition } => write!(
+                f,
+                "the operator does not pause the machines of NodePool {pool} while {condition}\n  Step {pause} does not wait for this pool."
+            ),
+            Self::OperatorDown { deployment } => {
+                write!(
+                    f,
+                    "Deployment {deployment} has no ready pod\n  Step {pause} waits for this operator, so repair it first."
+                )
+            }
+        }
+    }
+}

@@ -1,0 +1,11 @@
+//! The way in: from a caller's request to a plan, its turns and its status.
+//! Imports `tasks` and the folders below it. No other folder imports this one.
+
+#[cfg(feature = "fake")]
+pub(super) mod fake;
+pub(super) mod planned;
+pub(super) mod request;
+mod run_inputs;
+pub(super) mod runs;
+pub(super) mod standby;
+pub(super) mod status;

@@ -1,0 +1,219 @@
+//! [`Notice`]: a fact that a person must know before a run. It does not stop the run.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use hcp_core::Printable;
+use hcp_core::jiff::{SignedDuration, Timestamp};
+use hcp_core::platform::PlatformType;
+use hcp_core::{OtherCluster, ShellCommand};
+use serde::Serialize;
+
+use super::addresses;
+use crate::BackupGap;
+use crate::runbooks::data::decision::{Decision, Site};
+use crate::runbooks::data::effect::joined;
+use crate::runbooks::data::recovered::Nodes;
+use crate::runbooks::data::view::hub::Attachment;
+use crate::runbooks::data::view::marks::Remark;
+use crate::runbooks::data::view::roots::Cluster;
+
+#[derive(Debug, PartialEq, Serialize)]
+#[serde(tag = "id", content = "value", rename_all = "kebab-case")]
+pub(crate) enum Notice {
+    Nodes(Nodes),
+    NewerSnapshot(Timestamp),
+    NewerRecording(Timestamp),
+    UnusableRecording(String),
+    FlawedEntry(String),
+    NoHostName(String),
+    PoolRollsOut(String),
+    ExternalKey(String),
+    Unsaved(BackupGap),
+    NeverRun(String),
+    NoMachines,
+    Mark(Remark),
+    NodePorts { addresses: BTreeSet<String>, ports: Vec<i64> },
+    FreeHosts,
+    RouterDomain(String),
+    DnsByHand(Vec<String>),
+    HubKept(String),
+    HubDetaches(String),
+    HubOutOfReach,
+    MachineForgotten(String),
+    VirtualMachinesEnd,
+    Images(BTreeSet<String>),
+    AgentNamespace(String),
+    NamespaceLabels(BTreeSet<String>),
+    KeysReplaced(Vec<String>),
+    ObjectsOlder { saved: Timestamp, by_seconds: i64 },
+    Twin,
+    OidcOverwritten,
+}
+
+impl Notice {
+    /// Returns `true` if a recovery alone does not bring the nodes or their data back.
+    pub(crate) const fn needs_help(&self) -> bool {
+        matches!(
+            self,
+            Self::Nodes(Nodes::Unmanaged | Nodes::Lost) | Self::NoHostName(_) | Self::Unsaved(_)
+        )
+    }
+}
+
+/// Returns the notices that every copy of this cluster to another management cluster needs.
+pub(crate) fn of_copy(site: Site<'_>, cluster: &Cluster) -> Decision<Vec<Notice>> {
+    let mut notices = of_platform(&cluster.platform);
+    let addresses = cluster.addresses.of_node_ports.clone();
+    if !addresses.is_empty() {
+        notices.push(Notice::NodePorts { addresses, ports: addresses::node_ports(site)? });
+    }
+    let of_roots = site.roots()?.all().flat_map(|root| &root.remarks);
+    let of_machines = site.machines()?.iter().flat_map(|object| &object.remarks);
+    let remarks: BTreeSet<_> = of_roots.chain(of_machines).cloned().collect();
+    notices.extend(remarks.into_iter().map(Notice::Mark));
+    Ok(notices)
+}
+
+/// Returns what happens to the cluster on its hub when the source's `HostedCluster` goes.
+pub(crate) fn of_hub(site: Site<'_>) -> Decision<Option<Notice>> {
+    Ok(match site.attachment()? {
+        Attachment::None => None,
+        Attachment::Absent | Attachment::OutOfReach => Some(Notice::HubOutOfReach),
+        Attachment::Found(found) if found.created_via == "hive" && found.shield.is_none() => None,
+        Attachment::Found(found) if found.destination.is_some() => {
+            Some(Notice::HubKept(found.name.clone()))
+        }
+        Attachment::Found(found) => Some(Notice::HubDetaches(found.name.clone())),
+    })
+}
+
+/// The decision for each platform. `docs/PLATFORMS.md` has the evidence.
+fn of_platform(platform: &PlatformType) -> Vec<Notice> {
+    let never_run = Notice::NeverRun(platform.to_string());
+    match platform {
+        PlatformType::Aws | PlatformType::KubeVirt => Vec::new(),
+        PlatformType::Agent => vec![Notice::FreeHosts],
+        PlatformType::None | PlatformType::IbmCloud => vec![never_run, Notice::NoMachines],
+        // Azure, GCP, OpenStack and PowerVS keep their instances in a cloud, as AWS does. So does
+        // every platform that HyperShift has added so far.
+        _ => vec![never_run],
+    }
+}
+
+impl fmt::Display for Notice {
+    #[expect(clippy::too_many_lines, reason = "one sentence for each notice")]
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Nodes(nodes) => nodes.fmt(f),
+            Self::KeysReplaced(keys) => write!(
+                f,
+                "spec.secretEncryption gets new Secrets with the keys that the data need: {}.",
+                joined(keys)
+            ),
+            Self::ObjectsOlder { saved, by_seconds } => write!(
+                f,
+                "The HostedCluster, its pools and its machines are those of {saved:.0}, {:#} before the data.",
+                SignedDuration::from_secs(*by_seconds)
+            ),
+            Self::Twin => f.write_str("The source has a twin: a new cluster with the same infraID."),
+            Self::OidcOverwritten => f.write_str(
+                "The twin may have overwritten the OIDC documents. Afterwards, remove only the finalizer hypershift.io/aws-oidc-discovery from the HostedCluster on the destination: its operator then uploads them again, to its own bucket.",
+            ),
+            Self::NewerSnapshot(time) => write!(
+                f,
+                "The store has a newer backup, of {time:.0}. You can restore it in place afterwards."
+            ),
+            Self::NewerRecording(time) => write!(
+                f,
+                "NEWER DATA are recorded, until {time:.0}. To keep them, choose the moment `latest` instead of a backup, or `last-good` if etcd has lost data."
+            ),
+            Self::UnusableRecording(why) => {
+                write!(f, "A recording may have newer data, but cannot be used: {why}.")
+            }
+            Self::NoHostName(service) => write!(
+                f,
+                "{service} has no host name of its own. Nodes and users reach it only if you point its old address at the destination."
+            ),
+            Self::PoolRollsOut(pool) => write!(
+                f,
+                "NodePool {pool} was rolling out a change, and goes on replacing machines in the last step."
+            ),
+            Self::ExternalKey(key) => write!(
+                f,
+                "The key {key} is not in the backup. The destination must be able to use the same KMS."
+            ),
+            Self::FlawedEntry(entry) => write!(
+                f,
+                "{entry}. It may be newer than this backup, and cannot show whether the source still runs."
+            ),
+            Self::Unsaved(gap) => gap.fmt(f),
+            Self::NeverRun(platform) => write!(
+                f,
+                "This has never run beside the real operators on the platform {}. It takes the same steps as on AWS, so try it with a test cluster first.",
+                Printable::new(platform)
+            ),
+            Self::NoMachines => f.write_str(
+                "A node without a Machine is not checked by name. Look at all nodes afterwards.",
+            ),
+            Self::Mark(mark) => write_mark(f, mark),
+            Self::NodePorts { addresses, ports } => write!(
+                f,
+                "Nodes and users call {} on the node ports {}. The destination gets the same ports. Point that address at its nodes when the step \"start the control plane\" is done.",
+                joined(addresses),
+                joined(ports)
+            ),
+            Self::FreeHosts => f.write_str(
+                "The destination needs MCE 2.9 or newer to adopt the hosts. Free hosts do not follow: boot them from its own discovery image.",
+            ),
+            Self::RouterDomain(domain) => write!(
+                f,
+                "The base domain {domain} belongs to the router of the old management cluster, and cannot change. The console and all routes work elsewhere only if you point that domain there."
+            ),
+            Self::DnsByHand(names) => write!(
+                f,
+                "No external DNS of HyperShift was found for {}. Point these names at the destination when it serves.",
+                joined(names)
+            ),
+            Self::HubKept(name) => write!(
+                f,
+                "ManagedCluster {name} stays attached to its hub, and gets the destination as its hosting cluster."
+            ),
+            Self::HubDetaches(name) => write!(
+                f,
+                "The hub does not manage the destination, so MCE will delete ManagedCluster {name} there. Import the cluster on the hub of the destination afterwards. First save its labels:\n    {}",
+                ShellCommand::new("oc get managedcluster").arg(name).words("-o yaml").on_other_cluster(OtherCluster::Hub)
+            ),
+            Self::HubOutOfReach => f.write_str(
+                "MCE deletes the hub's ManagedCluster when the source's HostedCluster is deleted, and this run has not found that object. Name the hub. Or, on the hub: set its annotation open-cluster-management/created-via to hive now; a minute after the end, set that back, and write the destination into import.open-cluster-management.io/hosting-cluster-name.",
+            ),
+            Self::Images(images) => {
+                f.write_str("Whoever can write to the store can choose the images that will run. Check them:")?;
+                images.iter().try_for_each(|image| write!(f, "\n  {}", Printable::new(image)))
+            }
+            Self::AgentNamespace(name) => {
+                write!(f, "The hosts and their Secrets are created in namespace {}.", Printable::new(name))
+            }
+            Self::NamespaceLabels(labels) => write!(
+                f,
+                "The namespaces do not get the labels {}. Add those that you need.",
+                Printable::new(&joined(labels))
+            ),
+            Self::VirtualMachinesEnd => f.write_str(
+                "The virtual machines of the old nodes are deleted with their namespace, and so are their disks.",
+            ),
+            Self::MachineForgotten(machine) => write!(
+                f,
+                "Only the source knows Machine {machine}. Its instance or host keeps running, so terminate it yourself."
+            ),
+        }
+    }
+}
+
+fn write_mark(f: &mut fmt::Formatter<'_>, mark: &Remark) -> fmt::Result {
+    let Remark { kind, part, key, is_kept, reason } = mark;
+    let part = if *part == "status" { "status field" } else { part };
+    let fate = if *is_kept { "is copied" } else { "is not copied" };
+    let reason = reason.unwrap_or("this version does not know it, so check what it does");
+    write!(f, "The {part} {} of {kind} {fate}: {reason}.", Printable::new(key))
+}

@@ -1,0 +1,13 @@
+//! The parts that run. Each connects its decisions to the engine and the adapters.
+//! Imports `engine` and the folders below it.
+
+pub(super) mod backup_selector;
+pub(super) mod clean_up;
+mod compat;
+pub(super) mod move_cluster;
+pub(super) mod recover;
+pub(super) mod restore;
+pub(super) mod safe_remedy;
+pub(super) mod salvage;
+mod unused_recording;
+pub(super) mod whole_backup;

@@ -1,0 +1,309 @@
+//! [`MoveCluster`]: a hosted cluster gets its control plane on another management cluster.
+//!
+//! This file connects the pure decisions in `procedures/move_cluster/` to the engine.
+
+use std::fmt;
+use std::future::ready;
+use std::time::Duration;
+
+use futures_util::{FutureExt as _, TryFutureExt as _};
+use hcp_core::jiff::{SignedDuration, Timestamp};
+use hcp_etcd::{Clock as _, SystemClock};
+use serde::{Serialize, Serializer};
+use serde_json::json;
+
+use crate::NextAction;
+use crate::runbooks::adapter::connection::Connections;
+use crate::runbooks::data::decision::{Decision, Views};
+use crate::runbooks::data::effect::joined;
+use crate::runbooks::data::error::Fault;
+use crate::runbooks::data::options::MoveChoices;
+use crate::runbooks::data::outage::Estimate;
+use crate::runbooks::data::reason::Refusal;
+use crate::runbooks::data::result::RunResult;
+use crate::runbooks::data::steps::{Direction, RunState as _};
+use crate::runbooks::data::view::object::Namespace;
+use crate::runbooks::engine::driver::{Opening, Runbook, Shell, Work, claim};
+use crate::runbooks::engine::journal::{Journal, new_run};
+use crate::runbooks::engine::step_loop;
+use crate::runbooks::procedures::move_cluster::context::{Look, wanted_nodes};
+use crate::runbooks::procedures::move_cluster::state::{Event, MoveState};
+use crate::runbooks::procedures::move_cluster::table::{Step, Transfer};
+use crate::runbooks::procedures::move_cluster::{decide, forward, outage, plan, turn};
+use crate::runbooks::rules::forecast::{warnings, write_warnings};
+use crate::runbooks::rules::notice::Notice;
+
+const LOG_TARGET: &str = "hcp::runbooks::move_cluster";
+
+const UNSEEN_ARRIVAL: &str =
+    "the downtime counts only until the API was ready, because no node was seen to arrive";
+
+/// A planned move. Use [`move_cluster`](crate::runbooks::move_cluster()) instead, which explains it.
+#[doc(hidden)]
+pub struct MoveCluster {
+    pub(crate) shell: Shell<MoveState>,
+    pub(crate) choices: MoveChoices,
+    /// `true` if the store has recipients, so that the backups of the move are whole.
+    backs_up_whole: bool,
+    /// `true` if step 12 restarts the OVN pods, unless the caller leaves that out.
+    uses_ovn: bool,
+    notices: Vec<Notice>,
+    /// The expected outage, unless it has begun.
+    estimate: Option<Estimate>,
+}
+
+/// The result of [`MoveCluster::try_plan`].
+#[derive(Debug)]
+#[expect(clippy::exhaustive_enums, reason = "a move has finished, or it has not")]
+#[doc(hidden)]
+pub enum MovePlan {
+    /// The move can begin or continue.
+    Ready(Box<MoveCluster>),
+    /// A move has brought the cluster to the destination, and has removed it from the source.
+    Finished,
+}
+
+impl MoveCluster {
+    /// Without `choices`, the caller may still make them. Step 1 then checks what depends on them.
+    pub(crate) async fn find(
+        mut connections: Connections,
+        choices: Option<MoveChoices>,
+    ) -> Result<MovePlan, Fault> {
+        let begun = claim(&connections).unfinished::<MoveState>().await?.map(|entry| entry.state);
+        let run = begun.as_ref().map_or_else(new_run, |begun| begun.run.clone());
+        let lenient = MoveChoices { addresses_by_hand: true, ..MoveChoices::default() };
+        let planned = step_loop::attempt(&connections, &run, |views, now| {
+            let choices = choices.as_ref().unwrap_or(&lenient);
+            let Some(state) = plan::plan(begun.as_ref(), choices, &run, views, now)? else {
+                return Ok(None);
+            };
+            let look = Look::new(&state, choices, views, now);
+            let notices = plan::notices(look)?;
+            let uses_ovn = look.source.cluster()?.is_some_and(|cluster| cluster.uses_ovn);
+            let estimate = outage::estimate(look)?;
+            let risks = plan::risks(look)?;
+            Ok(Some((state, notices, risks, uses_ovn, estimate)))
+        });
+        let Some((state, notices, risks, uses_ovn, estimate)) = planned.await? else {
+            return Ok(MovePlan::Finished);
+        };
+        connections.location.target.uid = Some(state.uid.clone());
+        let backs_up_whole = connections.store.has_recipients();
+        let estimate =
+            estimate.map(|time| time.with_graceful_stop(connections.options.graceful_stop));
+        let warnings = warnings(&risks, &connections.location);
+        let shell = Shell { warnings, ..Shell::new(connections, state, begun.is_some()) };
+        let choices = choices.unwrap_or_default();
+        Ok(MovePlan::Ready(Box::new(Self {
+            shell,
+            choices,
+            backs_up_whole,
+            uses_ovn,
+            notices,
+            estimate,
+        })))
+    }
+
+    /// Writes what the choices mean for the steps that are still to come.
+    fn write_choices(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let state = &self.shell.state;
+        if state.is_undo() || state.phase.has_reached(Step::RemoveSource) {
+            return Ok(());
+        }
+        writeln!(
+            f,
+            "Secrets that the cluster only names, such as its encryption key, also stay on the source."
+        )?;
+        if self.uses_ovn && self.choices.skip_network_restart {
+            writeln!(f, "The OVN pods are not restarted, so new workloads may not start.")?;
+        } else if self.uses_ovn {
+            let step = state.number_of(Step::StartPools);
+            writeln!(f, "Step {step} restarts all OVN pods of the hosted cluster.")?;
+        }
+        match self.choices.max_outage_seconds {
+            _ if state.phase.has_reached(Step::Unpublish) => Ok(()),
+            Some(seconds) => writeln!(
+                f,
+                "If the destination has not served after {:#}, the move is undone automatically.",
+                SignedDuration::from_secs(seconds.into())
+            ),
+            None => writeln!(
+                f,
+                "The outage has no limit: if the destination does not start, the API stays down until you undo the move."
+            ),
+        }
+    }
+
+    fn attempt<'a, T: Send + 'a>(
+        &'a self,
+        state: MoveState,
+        decide: impl Fn(Look<'_>) -> Decision<T> + Send + 'a,
+    ) -> Work<'a, T> {
+        self.shell.attempt(state, move |state, views, now| {
+            decide(Look::new(state, &self.choices, views, now))
+        })
+    }
+}
+
+impl Runbook for MoveCluster {
+    type State = MoveState;
+    /// The old namespace. Later, the cluster may have been moved back, and have a new one.
+    type Prepared = Option<Namespace>;
+
+    fn shell(&self) -> &Shell<MoveState> {
+        &self.shell
+    }
+
+    fn shell_mut(&mut self) -> &mut Shell<MoveState> {
+        &mut self.shell
+    }
+
+    fn advice(&self) -> Vec<NextAction> {
+        Vec::from_iter(self.notices.contains(&Notice::HubOutOfReach).then_some(NextAction::GiveHub))
+    }
+
+    fn estimate(&self) -> Option<Estimate> {
+        self.estimate
+    }
+
+    fn turned_back(&self, begun: MoveState) -> Work<'_, MoveState> {
+        self.attempt(begun, turn::routed)
+    }
+
+    fn prepare(&self, direction: Direction) -> Work<'_, Option<Namespace>> {
+        let state = &self.shell.state;
+        let pools = &state.before.nodes;
+        let mut expected = self.choices.expected_nodes.keys();
+        if let Some(pool) = expected.find(|pool| !pools.contains_key(*pool)) {
+            let unknown = Refusal::UnknownPool { pool: pool.clone(), known: joined(pools.keys()) };
+            return ready(Err(unknown.into())).boxed();
+        }
+        match direction {
+            Direction::Run => self.attempt(state.clone(), |look| look.source.namespace().cloned()),
+            Direction::Undo => ready(Ok(None)).boxed(),
+        }
+    }
+
+    fn open(&self, direction: Direction, state: MoveState) -> Work<'_, Opening<MoveState>> {
+        let turn = match direction {
+            Direction::Run => turn::forward,
+            Direction::Undo => turn::back,
+        };
+        self.attempt(state, turn).map_ok(Opening::Go).boxed()
+    }
+
+    fn decide(&self, state: &MoveState, views: &Views, now: Timestamp) -> Decision<Event> {
+        decide::decide(Look::new(state, &self.choices, views, now))
+    }
+
+    fn time_left(&self, state: &MoveState) -> Option<(Duration, Refusal)> {
+        outage::time_left(state, &self.choices, SystemClock.now())
+    }
+
+    fn retreat(&self, state: &MoveState, fault: &Fault) -> Option<(MoveState, String)> {
+        outage::retreat(state, &self.choices, fault, &self.shell.connections.location)
+    }
+
+    fn conclude(&self, state: MoveState, mut result: RunResult) -> Work<'_, RunResult> {
+        result.outage_seconds = state.downtime.longest;
+        result.notes.extend(state.downtime.since.map(|_| UNSEEN_ARRIVAL.to_owned()));
+        let note = if state.is_undo() { state.went_back_for } else { state.network_left };
+        result.notes.extend(note.inspect(|note| tracing::warn!(target: LOG_TARGET, "{note}")));
+        ready(Ok(result)).boxed()
+    }
+
+    fn end(&self, journal: Journal<MoveState>, old: Option<Namespace>) -> Work<'_, ()> {
+        // A move that has gone back by itself was prepared as one that ends on the destination.
+        let Some(old) = old.filter(|_| !journal.state.is_undo()) else {
+            return journal.close().boxed();
+        };
+        self.attempt(journal.state, move |look| forward::remove_namespace(look.source, &old.uid))
+    }
+}
+
+impl Serialize for MoveCluster {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        let Shell { connections, state, is_continued, .. } = &self.shell;
+        let details = json!({
+            "warnings": self.shell.warnings,
+            "wanted_nodes": wanted_nodes(&self.choices, state),
+            "gives_up_source": self.choices.give_up_source,
+            "gives_up_destination": self.choices.give_up_destination || state.stays_given_up(),
+            "backs_up_whole": self.backs_up_whole,
+            "restarts_network": self.uses_ovn && !self.choices.skip_network_restart,
+            "max_outage_seconds": self.choices.max_outage_seconds,
+            "estimated_outage_seconds": self.estimate,
+            "notices": self.notices,
+        });
+        state.planned(&connections.location, *is_continued, details).serialize(to)
+    }
+}
+
+impl fmt::Display for MoveCluster {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { shell: Shell { connections, state, .. }, choices, backs_up_whole, .. } = self;
+        let trial = state.number_of(Step::TryStore);
+        let is_whole = state.transfer == Transfer::Whole;
+        let backup = state.number_of(if is_whole { Step::BackUp } else { Step::StartPools });
+        let what = if state.is_undo() { "undo the move of" } else { "move" };
+        writeln!(f, "{what} {} to another management cluster", connections.location.target)?;
+        state.listing().fmt(f)?;
+        write_warnings(f, &self.shell.warnings)?;
+        if !state.is_undo() && !state.phase.has_reached(Step::AddScript) {
+            if let Some(bundle) = &connections.bundle {
+                let directory = bundle.directory.display();
+                writeln!(
+                    f,
+                    "Each backup of the source writes a bundle to {directory}; keep the newest."
+                )?;
+            } else if *backs_up_whole {
+                writeln!(
+                    f,
+                    "Steps {trial} and {backup} take whole backups, for a recovery if a management cluster is lost."
+                )?;
+            } else {
+                writeln!(
+                    f,
+                    "The store has no recipients, so the move takes no whole backup. Without one, the loss of the source can lose the cluster."
+                )?;
+            }
+        }
+        self.notices.iter().try_for_each(|notice| writeln!(f, "{notice}"))?;
+        self.write_choices(f)?;
+        for (pool, nodes) in
+            wanted_nodes(choices, state).into_iter().filter(|(_, nodes)| *nodes > 0)
+        {
+            writeln!(f, "Ready nodes that NodePool {pool} must get back: {nodes}.")?;
+        }
+        if choices.give_up_source {
+            writeln!(f, "All writes on the source since its stop are lost.")?;
+        }
+        f.write_str(if choices.give_up_destination || state.stays_given_up() {
+            "`undo` loses all writes on the destination. Afterwards, restart the kubelets and all \
+             other clients that have used it."
+        } else if state.is_undo() {
+            "This move is being undone. After a stop of the control plane, the API is down until \
+             its start on the source has ended."
+        } else if state.phase.has_reached(Step::RemoveSource) {
+            "The cluster runs on the destination, and `undo` is no longer possible."
+        } else {
+            return write!(
+                f,
+                "The API is down from step {} to step {}{}. Until step {} has ended, `undo` brings \
+                 the cluster back.",
+                state.number_of(Step::StopSource),
+                state.number_of(Step::Unpublish),
+                self.estimate
+                    .map(|it| format!(", for {it} and until DNS follows"))
+                    .unwrap_or_default(),
+                state.number_of(Step::StartPools)
+            );
+        })
+    }
+}
+
+impl fmt::Debug for MoveCluster {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("MoveCluster").field("state", &self.shell.state).finish_non_exhaustive()
+    }
+}
