@@ -135,8 +135,17 @@ fn comments(source: &str, name: &str) -> Meanings {
 
 /// Returns the text of each refusal and wait, or the sentence in the comment above it.
 fn problems() -> Meanings {
-    let text = ["refusal", "wait", "risk"]
-        .map(|name| source(&format!("hcp-runbooks/src/runbooks/data/reason/{name}.rs")));
+    let text = [
+        "refusal/cluster",
+        "refusal/move_plan",
+        "refusal/move_run",
+        "refusal/recover",
+        "refusal/restore",
+        "refusal/run",
+        "wait",
+        "risk",
+    ]
+    .map(|name| source(&format!("hcp-runbooks/src/runbooks/data/reason/{name}.rs")));
     let text = Regex::new(r"\\\n\s*").unwrap().replace_all(&text.concat(), "").into_owned();
     let reason = r#"(?:// (.*\.)\n)?    \w+ (?:\{[^}]*\}\s+)?= "([a-z0-9-]+)" \{\s+place: .*\s+problem: "(.*)","#;
     let value = Regex::new(r"\{(\w+)(:[^}]*)?\}").unwrap();

@@ -170,8 +170,15 @@ fn only_the_text_for_rust_names_a_method() {
         assert!(!format!("{stopped:#}").contains('`'), "{stopped:#}");
         assert_eq!(stopped.next_actions()[0], action);
     }
-    for table in [include_str!("../data/reason/refusal.rs"), include_str!("../data/reason/wait.rs")]
-    {
+    for table in [
+        include_str!("../data/reason/refusal/cluster.rs"),
+        include_str!("../data/reason/refusal/move_plan.rs"),
+        include_str!("../data/reason/refusal/move_run.rs"),
+        include_str!("../data/reason/refusal/recover.rs"),
+        include_str!("../data/reason/refusal/restore.rs"),
+        include_str!("../data/reason/refusal/run.rs"),
+        include_str!("../data/reason/wait.rs"),
+    ] {
         let texts = table.lines().filter(|line| !line.trim_start().starts_with("//"));
         let named: Vec<_> =
             texts.filter(|line| line.contains('`') && !line.contains("`age ")).collect();

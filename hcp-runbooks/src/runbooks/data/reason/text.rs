@@ -78,7 +78,7 @@ macro_rules! reasons {
     (@next $next:expr) => { Vec::from($next) };
     (
         $(#[$meta:meta])*
-        $name:ident($cluster:ident, $namespace:ident):
+        $name:ident $(($cluster:ident, $namespace:ident):
         $($variant:ident $({ $($field:ident: $type:ty),* })? = $id:literal {
             place: $place:literal,
             problem: $problem:literal,
@@ -86,33 +86,35 @@ macro_rules! reasons {
             $(details: $details:literal,)?
             $(commands $(on $side:ident)?: $commands:expr,)?
             $(next: $next:expr,)?
-        })*
+        })*)+
     ) => {
         $(#[$meta])*
         #[derive(Clone, Debug, PartialEq)]
         pub(crate) enum $name {
-            $($variant $({ $($field: $type),* })?,)*
+            $($($variant $({ $($field: $type),* })?,)*)+
         }
 
         impl $name {
             #[allow(dead_code, clippy::allow_attributes, reason = "only tests read some lists")]
-            pub(crate) const IDS: &[&str] = &[$($id),*];
+            pub(crate) const IDS: &[&str] = &[$($($id,)*)+];
 
             pub(crate) fn describe(
                 &self,
                 location: &$crate::runbooks::data::location::Location,
-            ) -> $crate::runbooks::data::reason::text::Reason {
-                let $cluster = &location.target;
-                let $namespace = &location.namespace;
+            ) -> $crate::runbooks::Reason {
+                $(
+                    let $cluster = &location.target;
+                    let $namespace = &location.namespace;
+                )+
                 match self {
-                    $(Self::$variant $({ $($field),* })? => $crate::runbooks::data::reason::text::Reason {
+                    $($(Self::$variant $({ $($field),* })? => $crate::runbooks::Reason {
                         id: $id,
                         place: format!($place),
                         problem: hcp_core::redact::text(&format!($problem)).into_owned(),
                         remedy: reasons!(@text $($remedy)?),
                         details: reasons!(@details $($details)?; $($commands $(, *$side)?)?),
                         next: reasons!(@next $($next)?),
-                    },)*
+                    },)*)+
                 }
             }
         }

@@ -1,0 +1,212 @@
+//! Refusals during a move and its undo.
+
+use super::subject::subject;
+
+subject! {
+    (cluster, namespace):
+
+    // During a move
+    PlanOutdated = "plan-outdated" {
+        place: "HostedCluster {cluster} on the source",
+        problem: "the release or the encryption of {cluster} has changed since the plan",
+        remedy: "plan again",
+        next: [Wait],
+    }
+    NoLongerMovable = "no-longer-movable" {
+        place: "HostedCluster {cluster} on the source",
+        problem: "{cluster} has changed since the move began",
+        remedy: "undo the move first",
+        next: [Undo],
+    }
+    ObjectDiffers { side: Side, change: Change, object: String, remedy: Remedy }
+    = "object-differs" {
+        place: "{object} on the {side}",
+        problem: "somebody has {change} {object} on the {side}",
+        remedy: "{remedy}",
+        next: remedy.actions(),
+    }
+    TakenOver = "taken-over" {
+        place: "HostedCluster {cluster} on the destination",
+        problem: "somebody has taken {cluster} over on the destination, so this move must touch \
+            neither side",
+        remedy: "{BY_HAND}",
+    }
+    AnotherCluster { side: Side, uid: String } = "another-cluster" {
+        place: "HostedCluster {cluster} on the {side}",
+        problem: "somebody has created another {cluster} (UID {uid}) in namespace {namespace}, \
+            which this run would remove",
+        remedy: "remove the new HostedCluster to continue; if its spec.infraID is that of the cluster that moves, \
+            pause it and remove its finalizers first, or its operator deletes what the running cluster needs",
+    }
+    SmallTemplate { size: String, needed: u64 } = "small-template" {
+        place: "StatefulSet {namespace}/etcd on the source",
+        problem: "the volumes of etcd on the destination would have {size}, and the backup needs \
+            {needed} MB",
+        remedy: "undo a run that has begun; compact and defragment etcd, or choose a smaller backup",
+    }
+    FieldsDropped { object: String, answer: String } = "fields-dropped" {
+        place: "{object} on the destination",
+        problem: "the destination would drop fields of {object} ({answer})",
+        remedy: "undo the run, and give the destination the same CRDs and feature gates as the \
+            source",
+        next: [Undo],
+    }
+    SourceLostData { remedy: Remedy } = "source-lost-data" {
+        place: "StatefulSet {namespace}/etcd on the source",
+        problem: "etcd on the source has lost data during this move",
+        remedy: "{remedy}",
+        next: remedy.actions(),
+    }
+    BaseOutdated = "base-outdated" {
+        place: "StatefulSet {namespace}/etcd on the source",
+        problem: "the source has got so many writes since the first backup of this move that the \
+            destination would have lower revisions",
+        remedy: "undo the move, and begin again",
+        next: [Undo],
+    }
+    NoBackupOnRecord = "no-backup-on-record" {
+        place: "Lease {namespace}/hcp-runbook on the source",
+        problem: "the run has no backup",
+        remedy: "{BY_HAND}",
+    }
+    LateWrites { write: String } = "late-writes" {
+        place: "StatefulSet {namespace}/etcd on the source",
+        problem: "{cluster} has new writes on the source ({write}): somebody has started an API \
+            server there, or one runs without a pod",
+        remedy: "undo the move, which keeps all writes, and begin again",
+        next: [Undo],
+    }
+    WritesOnBothSides { write: String, remedy: Remedy } = "writes-on-both-sides" {
+        place: "StatefulSet {namespace}/etcd on both sides",
+        problem: "{cluster} has served on the destination, and after its stop also on the source \
+            ({write}), so both sides may have new writes",
+        remedy: "two control planes may be running now, so choose at once, which stops one of \
+            them: {remedy}",
+        next: remedy.actions(),
+    }
+    SignerLost { side: Side, name: String } = "signer-lost" {
+        place: "Secret {namespace}/{name} on the {side}",
+        problem: "Secret {namespace}/{name} is missing or has a new key on the {side}, so \
+            certificates or tokens of the cluster may be invalid there",
+        remedy: "copy its data from the other side, and restart the pods that use it; if you have \
+            replaced the key on purpose, delete the Secret on the other side",
+    }
+    MachinesDiffer { machines: String } = "machines-differ" {
+        place: "Namespace {namespace} on the destination",
+        problem: "the destination has created, changed or deleted machines or their owners \
+            ({machines}); the machines are paused now",
+        remedy: "find out why, then undo the move; if that is refused, {BY_HAND}",
+        next: [Undo],
+    }
+    MachineLeftBehind { side: Side, name: String, provider_id: String } = "machine-left-behind" {
+        place: "Machine {namespace}/{name} on the {side}",
+        problem: "the cluster works without the {side}, but only the {side} knows Machine \
+            {namespace}/{name}",
+        remedy: "drain its node, terminate its instance ({provider_id}), remove the finalizers of the Machine, \
+            delete it, and try again",
+    }
+    FinalizersKept { object: String, finalizers: String } = "finalizers-kept" {
+        place: "{object}",
+        problem: "a webhook keeps the finalizers {finalizers} on {object}, so its controller would delete what the \
+            cluster still needs",
+        remedy: "exempt this object from the webhook, and try again",
+    }
+    ObjectContended { object: String } = "object-contended" {
+        place: "{object}",
+        problem: "a controller changes {object} all the time, so that it cannot be deleted without \
+            harm",
+        remedy: "stop that controller",
+    }
+    SavedRootDamaged { map: String, key: String, error: String } = "saved-root-damaged" {
+        place: "ConfigMap {namespace}/{map} on the destination",
+        problem: "{key} in ConfigMap {namespace}/{map} on the destination is damaged ({error})",
+        remedy: "repair or remove this key",
+    }
+
+    UserVolumes { side: Side, count: usize, claim: String } = "user-volumes" {
+        place: "Namespace {namespace} on the {side}",
+        problem: "namespace {namespace} on the {side} has persistent volumes of the cluster's \
+            users ({count}, such as {claim}), which no backup of hcp has",
+        remedy: "save these volumes with OADP (Velero), delete these claims yourself, and try again",
+    }
+    HubMissing = "hub-missing" {
+        place: "the hub of MCE or ACM",
+        problem: "this move has marked the ManagedCluster of {cluster}, and does not find it now",
+        remedy: "name the same hub as when the move began",
+        next: [GiveHub],
+    }
+    OutageTooLong { cause: String } = "outage-too-long" {
+        place: "HostedCluster {cluster} on the destination",
+        problem: "the destination has not served within the limit for the outage: {cause}",
+        remedy: "undo the move",
+        next: [Undo],
+    }
+    WentBack { cause: String } = "went-back" {
+        place: "HostedCluster {cluster} on the destination",
+        problem: "the move of {cluster} was undone automatically, and the source serves again with all writes; the \
+            reason was: {cause}",
+        remedy: "remove the cause, and begin a new move",
+    }
+
+    // The undo of a move
+    MustFinishUndo = "must-finish-undo" {
+        place: "Lease {namespace}/hcp-runbook on the source",
+        problem: "this move is being undone",
+        remedy: "finish the undo",
+        next: [Undo],
+    }
+    MoveBeingUndone = "move-being-undone" {
+        place: "Lease {namespace}/hcp-runbook on the source",
+        problem: "this move is being undone",
+        remedy: "finish the undo; if you cannot, abandon it, and resume the move",
+        next: [Undo, AbandonUndo],
+    }
+    TooLateToUndo = "too-late-to-undo" {
+        place: "Lease {namespace}/hcp-runbook on the source",
+        problem: "the last step has begun, and may have removed parts of the source",
+        remedy: "finish the move, then move the cluster back",
+    }
+    MembersNotReady { ready: i32 } = "members-not-ready" {
+        place: "StatefulSet {namespace}/etcd on the source",
+        problem: "only {ready} pods of etcd in {namespace} on the source are ready, and all must \
+            get the data back",
+        remedy: "repair the other members first, or resume the move",
+    }
+    TooLateToGiveUp = "too-late-to-give-up" {
+        place: "StatefulSet {namespace}/etcd on the source",
+        problem: "the undo has begun to restore the destination's data on the source",
+        remedy: "undo without giving up the destination, or abandon the undo; if neither can finish, {BY_HAND}",
+        next: [AbandonUndo],
+    }
+    BackupUnreadable { backup: String, error: String } = "backup-unreadable" {
+        place: "the store",
+        problem: "the undo needs {backup}, and cannot take a new backup of the destination: \
+            {error}",
+        remedy: "repair the store or etcd on the destination, and undo again; only if both are \
+            lost, {GIVE_UP}",
+        next: [GiveUpDestination],
+    }
+    WritesDuringUndo = "writes-during-undo" {
+        place: "StatefulSet {namespace}/etcd on the destination",
+        problem: "the data of {cluster} have changed during the undo",
+        remedy: "if an API server runs without a pod, stop its process; then undo again",
+    }
+    DestinationLacksData = "destination-lacks-data" {
+        place: "StatefulSet {namespace}/etcd on the destination",
+        problem: "etcd on the destination lacks data that the source has",
+        remedy: "to go back to the data of the source, {GIVE_UP}",
+        next: [GiveUpDestination],
+    }
+    OnlyVolumesLeft = "only-volumes-left" {
+        place: "StatefulSet {namespace}/etcd on the destination",
+        problem: "etcd on the destination is gone, but its volumes have the newest writes",
+        remedy: "unpause the cluster there, so that etcd starts again; or {GIVE_UP}",
+        next: [GiveUpDestination],
+    }
+    SettingChanged { setting: &'static str, remedy: Remedy } = "setting-changed" {
+        place: "HostedCluster {cluster}",
+        problem: "{setting} has changed during the move, so the source might not read its data",
+        remedy: "{remedy}, and then move the cluster back",
+        next: remedy.actions(),
+    }
+}

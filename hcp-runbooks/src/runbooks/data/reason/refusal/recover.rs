@@ -1,0 +1,152 @@
+//! Refusals of a recovery, and of the clean-up after it.
+
+use super::subject::subject;
+
+subject! {
+    (cluster, namespace):
+
+    // A recovery
+    NoWholeBackup = "no-whole-backup" {
+        place: "the store",
+        problem: "no backup of {cluster} with its objects and keys was found or named",
+        remedy: "check the store and the name; a backup of etcd alone can only be restored in \
+                 place",
+    }
+    SeveralClusters { ids: String } = "several-clusters" {
+        place: "the store",
+        problem: "the store has backups of several clusters with the name {cluster} (OpenShift \
+                  ids {ids})",
+        remedy: "choose a backup by its id",
+        next: [NameBackup],
+    }
+    ArchiveOverreaches { object: String, problem: &'static str } = "archive-overreaches" {
+        place: "the store",
+        problem: "{object} in the backup of {cluster} {problem}, so somebody may have rewritten \
+                  the backup",
+        remedy: "find out who can write to the store, and name another backup",
+        next: [NameBackup],
+    }
+    ArchiveUnreadable = "archive-unreadable" {
+        place: "the store",
+        problem: "the objects in the backup of {cluster} have a format that this version cannot \
+                  read",
+        remedy: "update this program, or name another backup",
+        next: [NameBackup],
+    }
+    KeyNotInBackup { key: String } = "key-not-in-backup" {
+        place: "the store",
+        problem: "Secrets in the backup need the encryption key {key}, which its objects lack",
+        remedy: "supply that key, or name a backup from before or after its rotation",
+        next: [SupplyKey, NameBackup],
+    }
+    TooManyKeys { keys: String } = "too-many-keys" {
+        place: "the store",
+        problem: "Secrets in the backup need more encryption keys than a new control plane keeps: \
+            {keys}",
+        remedy: "name a backup or a moment from before or after that rotation",
+        next: [NameBackup],
+    }
+    DataNewer { data: String, objects: String } = "data-newer" {
+        place: "the store",
+        problem: "the data are from OpenShift {data}, but the saved HostedCluster has {objects}",
+        remedy: "name the release image of the data, or a backup from before the upgrade",
+        next: [NameRecoveredRelease, NameBackup],
+    }
+    OwnerRecreates { owner: GitOps, objects: String, command: ShellCommand } = "owner-recreates" {
+        place: "HostedCluster {cluster} on the source",
+        problem: "{owner} owns {objects}, and would create a twin of the cluster on the source",
+        remedy: "hand the cluster over: switch off its sync, run this on the source, and only then \
+            take these objects out of Git or the policy, with pruning off",
+        commands: [command.clone()],
+    }
+    MirrorDiffers { pools: String, image: String } = "mirror-differs" {
+        place: "Deployment hypershift/operator on the destination",
+        problem: "the destination uses other names for the release's images ({image}), so it would replace the nodes \
+            of {pools} during the move",
+        remedy: "give both operators the same --registry-overrides, and wait for the rollout",
+    }
+    NoPrivatePlatform { platform: String } = "no-private-platform" {
+        place: "Deployment hypershift/operator on the destination",
+        problem: "{cluster} is private, but the destination creates no private endpoints",
+        remedy: "install its operator with --private-platform={platform}",
+    }
+    PrivateOnAzure = "private-on-azure" {
+        place: "HostedCluster {cluster}",
+        problem: "on Azure, the private endpoint of the nodes would keep pointing at the source",
+        remedy: "leave this cluster on its management cluster",
+    }
+    Contested { what: String, other: String } = "contested" {
+        place: "the destination",
+        problem: "{other} also needs {what}",
+        remedy: "recover one of the two clusters at another site",
+    }
+    SeveralSites { sites: String } = "several-sites" {
+        place: "the store",
+        problem: "the clusters come from several management clusters, and some may still run: \
+            {sites}",
+        remedy: "name the management cluster that is lost",
+        next: [NameSite],
+    }
+    SourceRecords { time: Timestamp } = "source-records" {
+        place: "the store",
+        problem: "{cluster} was backed up or recorded at {time:.0}, so its source is not off",
+        remedy: "move the cluster, or switch the source off",
+    }
+    ClusterExists { is_deleted: bool } = "cluster-exists" {
+        place: "HostedCluster {cluster} on the destination",
+        problem: "the destination has {cluster} already",
+        remedy: "if that cluster is being deleted, wait until it is gone; to give it older data, restore it in \
+                 place",
+        next: wait_if(*is_deleted),
+    }
+    RecoveryUnfinished { backup: String } = "recovery-unfinished" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "a recovery from {backup} is not finished",
+        remedy: "resume that recovery without naming a backup, or undo it",
+        next: [Undo],
+    }
+    RecoveryBeingUndone = "recovery-being-undone" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "this recovery is being undone",
+        remedy: "finish the undo, and plan again",
+        next: [Undo],
+    }
+    RecoveryServes = "recovery-serves" {
+        place: "HostedCluster {cluster} on the destination",
+        problem: "{cluster} has started on the destination, and may have new writes that an undo \
+                  would lose",
+        remedy: "finish the recovery, or {STUCK_RECOVERY}",
+    }
+    ClusterAppeared = "cluster-appeared" {
+        place: "HostedCluster {cluster} on the destination",
+        problem: "somebody has created {cluster} during its recovery, perhaps Argo CD",
+        remedy: "stop that tool, do not delete the cluster, and {STUCK_RECOVERY}",
+    }
+    SourceRuns { time: Timestamp } = "source-runs" {
+        place: "the store",
+        problem: "the old etcd of {cluster} was backed up at {time:.0}, so the source is not off",
+        remedy: "undo the recovery; then move the cluster, or switch the source off and begin \
+                 again",
+        next: [Undo],
+    }
+    SignerDiffers { name: String } = "signer-differs" {
+        place: "Secret {namespace}/{name} on the destination",
+        problem: "Secret {namespace}/{name} is missing or differs from the backup, so \
+                  certificates or tokens of the cluster are invalid",
+        remedy: "write its data back from the objects in the backup, which `age --decrypt` opens",
+    }
+    MachinesGone { machines: String } = "machines-gone" {
+        place: "Namespace {namespace} on the destination",
+        problem: "somebody has deleted {machines}, so the pools would create new machines",
+        remedy: "if you want new machines, go on without the old nodes",
+        next: [LeaveSilentNodes],
+    }
+
+    // A clean-up
+    NotSuperseded { why: &'static str } = "not-superseded" {
+        place: "HostedCluster {cluster} on the source",
+        problem: "nothing proves that the source has only an old copy of {cluster}: {why}",
+        remedy: "check the name, and that you have not swapped the sides: give the management \
+            cluster that has the cluster now as the destination",
+    }
+}

@@ -1,0 +1,194 @@
+//! Refusals of a restore and its undo, and about the backup on its way to the members.
+
+use super::subject::subject;
+
+subject! {
+    (cluster, namespace):
+
+    // Obstacles to a restore
+    NewerManifest { manifest: String } = "newer-manifest" {
+        place: "the store",
+        problem: "a newer version of this crate has written {manifest}, which may be the newest \
+            backup",
+        remedy: "update this program, or name a backup",
+        next: [NameBackup],
+    }
+    NewestInDoubt { entry: String } = "newest-backup-in-doubt" {
+        place: "the store",
+        problem: "the newest backup is in doubt: {entry}",
+        remedy: "repair or remove that entry, or name a backup",
+        next: [NameBackup],
+    }
+    NoBackup = "no-backup" {
+        place: "the store",
+        problem: "the store has no backup under the name {cluster} with the OpenShift id of this \
+            cluster",
+        remedy: "check the store; if its list of backups has the right backup, choose that backup by its id",
+        next: [NameBackup],
+    }
+    UnknownBackup { id: String } = "unknown-backup" {
+        place: "the store",
+        problem: "the store has no backup {id:?} of {cluster}",
+        remedy: "check the store, and choose an id from its list of backups",
+        next: [NameBackup],
+    }
+    ForeignBackup { name: String, its_id: String, id: String } = "foreign-backup" {
+        place: "the store",
+        problem: "the backup is of {name} (OpenShift id {its_id}), not of {cluster} ({id})",
+        remedy: "choose a backup of this cluster",
+        next: [NameBackup],
+    }
+    NewestBackupLacksData { fuller: String, newest: String } = "newest-backup-lacks-data" {
+        place: "the store",
+        problem: "etcd has lost data, or has gone back to older ones, since {fuller}; the newest \
+            backup is {newest}",
+        remedy: "choose a backup by its id, or accept the loss",
+        next: [NameBackup],
+    }
+    NewestBackupUndone { older: String, newest: String } = "newest-backup-undone" {
+        place: "the store",
+        problem: "etcd has gone back to the data of {older}, as after an undo; the newest backup, \
+            {newest}, has other data",
+        remedy: "choose a backup by id",
+        next: [NameBackup],
+    }
+    BackupKeyMissing { key: String, remedy: &'static str, patch: Option<String> } = "backup-key-missing" {
+        place: "Deployment {namespace}/kube-apiserver",
+        problem: "Secrets in the backup cannot be read without the encryption key {key}, which the \
+            API server does not have",
+        remedy: "{remedy}",
+        commands: patch.as_ref().map(|patch| patch_cluster(cluster, patch)),
+    }
+    BackupAndMoment = "backup-and-moment" {
+        place: "the choices of the run",
+        problem: "the request names both a backup and a moment",
+        remedy: "choose either a backup or a moment",
+    }
+    FoldDiffers { backup: String } = "fold-differs" {
+        place: "the store",
+        problem: "the recording no longer gives the same file for {backup}, because the backup \
+            that it was built on is gone",
+        remedy: "undo the run, and begin again",
+        next: [Undo],
+    }
+    NoReplicas { name: &'static str } = "no-replicas" {
+        place: "{namespace}/{name}",
+        problem: "{name} in {namespace} has no replicas, so it is unknown how many it must have \
+            afterwards",
+        remedy: "scale that workload up first",
+    }
+    RestoreUnfinished { backup: String } = "restore-unfinished" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "a restore of {cluster} from {backup} is not finished",
+        remedy: "resume that restore without naming a backup, undo it, or {ANEW}",
+        next: [Undo, RestoreAnew],
+    }
+    RestoreForgotten { backup: String, since: Timestamp } = "restore-forgotten" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "a restore from {backup} was begun at {since:.0}, and is still in its first step",
+        remedy: "choose a backup by its id, or undo that restore",
+        next: [NameBackup, Undo],
+    }
+    EtcdChanged = "etcd-changed" {
+        place: "StatefulSet {namespace}/etcd",
+        problem: "etcd of {cluster} was changed since this plan, for example by another restore",
+        remedy: "look at the cluster, and plan again if you still need a restore",
+    }
+
+    // During a restore and its undo
+    RestoreReplaced = "restore-replaced" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "another restore has replaced this one",
+        remedy: "plan again to see the other run",
+    }
+    RestoreBeingUndone = "restore-being-undone" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "this restore is being undone",
+        remedy: "finish the undo; if you cannot, {ANEW}",
+        next: [Undo, RestoreAnew],
+    }
+    RestoredDataNotServed { since: Timestamp } = "restored-data-not-served" {
+        place: "StatefulSet {namespace}/etcd",
+        problem: "the API was started since the restore of {since:.0}, and etcd does not serve its \
+            data now",
+        remedy: "repair etcd and run again, or {ANEW}",
+        next: [RestoreAnew],
+    }
+    RestoredDataWritten { since: Timestamp } = "restored-data-written" {
+        place: "StatefulSet {namespace}/etcd",
+        problem: "the restore of {since:.0} has put its data in place, and etcd has received writes since",
+        remedy: "repair the API servers and run again to finish the restore; to restore once more, {ANEW}",
+        next: [RestoreAnew],
+    }
+    RestoreOutdated { since: Timestamp, remedy: Remedy } = "restore-outdated" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "this restore was planned at {since:.0}, and the cluster has served or was backed \
+            up since",
+        remedy: "{remedy}",
+        next: remedy.actions(),
+    }
+    RestoreClosed { run: &'static str, since: Timestamp } = "restore-closed" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "the cluster has been in use since {run} of {since:.0}, which is closed now",
+        remedy: "for a new restore, plan again",
+    }
+    ReplacementHasNoUndo = "replacement-has-no-undo" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "this restore replaces another one, and cannot be undone",
+        remedy: "finish this restore, or {ANEW}",
+        next: [RestoreAnew],
+    }
+    RestoreComplete = "restore-complete" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "the restore is complete, and cannot be undone",
+        remedy: "restore another backup instead",
+    }
+    NoQuorumBefore = "no-quorum-before" {
+        place: "StatefulSet {namespace}/etcd",
+        problem: "etcd in {namespace} had no quorum before this restore, so members without data \
+            might start an empty cluster",
+        remedy: "finish the restore, or {ANEW}; each volume keeps its old data in data.before-…; if etcd has healed, \
+            {BY_HAND}",
+        next: [RestoreAnew],
+    }
+    WritesCannotBeSaved = "writes-cannot-be-saved" {
+        place: "StatefulSet {namespace}/etcd",
+        problem: "etcd in {namespace} does not serve, so the writes that it may have got since the \
+            restore cannot be backed up",
+        remedy: "repair etcd and undo again, or {ANEW}",
+        next: [RestoreAnew],
+    }
+    LastWritesMissing = "last-writes-missing" {
+        place: "StatefulSet {namespace}/etcd",
+        problem: "the members of etcd in {namespace} that serve lack the last writes, which the \
+            volume of another member may have",
+        remedy: "{ANEW}; each volume keeps its data in data.before-…",
+        next: [RestoreAnew],
+    }
+    OldDataGone = "old-data-gone" {
+        place: "StatefulSet {namespace}/etcd",
+        problem: "etcd in {namespace} still has the restored data, because the directories \
+            data.before-… are gone from its volumes",
+        remedy: "{ANEW}",
+        next: [RestoreAnew],
+    }
+
+    // Backups and their way to the members
+    NoUrl = "no-url" {
+        place: "the delivery of the backup",
+        problem: "members can download only a plain backup in S3",
+        remedy: "send the backup through the API server",
+        next: [DeliverThroughApiServer],
+    }
+    MemberUnreadable { member: String, cause: String } = "member-unreadable" {
+        place: "Pod {namespace}/{member}",
+        problem: "{member} cannot be saved: {cause}",
+        remedy: "choose another member, or restore a backup",
+    }
+    NotWhole { state: &'static str, may_pass: bool } = "not-whole" {
+        place: "HostedCluster {cluster}",
+        problem: "the objects of {cluster} were not saved, because it {state}",
+        remedy: "check the name, and try again when the cluster runs normally",
+        next: wait_if(*may_pass),
+    }
+}

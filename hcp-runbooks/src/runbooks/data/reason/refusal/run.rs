@@ -1,0 +1,104 @@
+//! Refusals about a run itself: its arguments, its journal and its key.
+
+use super::subject::subject;
+
+subject! {
+    (cluster, namespace):
+
+    // Arguments
+    NotPem = "not-pem" {
+        place: "the certificate authority of the store",
+        problem: "the certificate authority must be the text of a certificate in PEM, not the name \
+            of its file",
+        remedy: "read the file, and give its text",
+        next: [GiveStoreCa],
+    }
+    UnknownPool { pool: String, known: String } = "unknown-pool" {
+        place: "the expected nodes",
+        problem: "{cluster} has no NodePool {pool}",
+        remedy: "expect nodes only for {known}",
+        next: [ExpectNodes],
+    }
+    BundleFailed { directory: String, program: String, error: String } = "bundle-failed" {
+        place: "{directory}",
+        problem: "cannot write a bundle to {directory}: {error}",
+        remedy: "check the directory, the recipient and the program {program}, and run again or \
+            undo; the cluster is paused",
+    }
+
+    // The journal
+    ClusterRecreated = "cluster-recreated" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "a run on a deleted HostedCluster of this name is not finished",
+        remedy: "delete Lease {namespace}/hcp-runbook to abandon that run",
+    }
+    AnotherRun = "another-run" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "another run has begun in {namespace}",
+        remedy: "plan again to see the other run",
+        next: [Wait],
+    }
+    RunEnded = "run-ended" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "this run in {namespace} has ended since it was planned",
+        remedy: "plan again to see the state of the cluster",
+    }
+    JournalGone = "journal-gone" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "Lease {namespace}/hcp-runbook with the record of this run is gone",
+        remedy: "unless another process has ended the run, {BY_HAND}",
+    }
+    JournalLeft { error: String } = "journal-left" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "the run is complete, so do not run it again",
+        remedy: "delete Lease {namespace}/hcp-runbook if it is left ({error})",
+    }
+    OtherFormat = "other-format" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "Lease {namespace}/hcp-runbook has an unfinished run of another version of this \
+            crate",
+        remedy: "finish or undo the run with the program that began it, or {BY_HAND}",
+    }
+    OtherRunbook = "other-runbook" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "Lease {namespace}/hcp-runbook has an unfinished run of another runbook (a move, \
+                  a restore or a recovery)",
+        remedy: "finish or undo the run with the program that began it, or {BY_HAND}",
+    }
+    NothingToUndo { runbook: &'static str } = "nothing-to-undo" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "no {runbook} of {cluster} is unfinished",
+        remedy: "there is nothing to undo, and a finished run cannot be undone",
+    }
+    Unchecked { cause: String } = "unchecked" {
+        place: "HostedCluster {cluster}",
+        problem: "one check could not be made: {cause}",
+        remedy: "remove the cause, and plan again",
+        next: [Wait],
+    }
+
+    // Keys
+    BadKey = "bad-key" {
+        place: "the key of the run",
+        problem: "the key of a run must have 1 to 253 bytes",
+        remedy: "give a key that only this run has, such as the UID of its Job",
+    }
+    AnotherKey { key: String } = "another-key" {
+        place: "Lease {namespace}/hcp-runbook",
+        problem: "a run with the key {key:?} is not finished",
+        remedy: "wait until it finishes, or resume it with that key",
+        next: [Wait],
+    }
+    ResultUnknown { key: String, lease: String, begun: Timestamp } = "result-unknown" {
+        place: "Lease {lease}",
+        problem: "the run with the key {key:?} began at {begun:.0}, and has ended without a \
+            result: it was closed or replaced, or somebody has deleted its journal",
+        remedy: "look at the cluster, and use another key if you need a new run",
+    }
+    KeyUnreadable { lease: String } = "key-unreadable" {
+        place: "Lease {lease}",
+        problem: "this key was used before, and this version cannot read its record in Lease \
+            {lease}",
+        remedy: "update this program, or use another key if you need a new run",
+    }
+}
