@@ -17,15 +17,15 @@ use crate::runbooks::data::view::workloads::{DEPLOYMENT, ETCD, RESTORE, SERVERS,
 use crate::runbooks::rules::fitness::ESSENTIAL;
 
 /// Tries a pod of each essential Deployment, and of etcd without and with the restore script.
-pub(super) async fn denials(at: Connection<'_>) -> Result<Vec<Denial>, Fault> {
-    let mut deployments = at.in_plane("apps/v1", DEPLOYMENT).list().await?;
+pub(super) async fn denials(connection: Connection<'_>) -> Result<Vec<Denial>, Fault> {
+    let mut deployments = connection.in_plane("apps/v1", DEPLOYMENT).list().await?;
     deployments.retain(|found| ESSENTIAL.contains(&&*found.name_any()));
     let replicas = deployments.iter().map(|found| (found.name_any(), replica(found)));
-    let set = at.in_plane("apps/v1", STATEFUL_SET).get(ETCD).await?;
+    let set = connection.in_plane("apps/v1", STATEFUL_SET).get(ETCD).await?;
     let members = set.iter().flat_map(members).map(|pod| (ETCD.to_owned(), pod));
     let (replicas, members) = (replicas.collect(), members.collect());
-    let mut found = try_pods(at, SET_CONTROLLER, members).await?;
-    found.extend(try_pods(at, REPLICA_CONTROLLER, replicas).await?);
+    let mut found = try_pods(connection, SET_CONTROLLER, members).await?;
+    found.extend(try_pods(connection, REPLICA_CONTROLLER, replicas).await?);
     found.dedup_by(|later, first| {
         later.workload == first.workload && first.is_proof >= later.is_proof
     });
@@ -34,30 +34,37 @@ pub(super) async fn denials(at: Connection<'_>) -> Result<Vec<Denial>, Fault> {
 
 /// Admission can depend on the user, so this asks as the controller if the caller may impersonate it.
 async fn try_pods(
-    at: Connection<'_>,
+    connection: Connection<'_>,
     controller: &str,
     pods: Vec<(String, Value)>,
 ) -> Result<Vec<Denial>, Fault> {
-    let asker = if admission::can_impersonate(at.client, controller).await {
+    let asker = if admission::can_impersonate(connection.client, controller).await {
         Asker::Controller
     } else {
-        admission::caller(&at.in_plane("v1", "Pod").list_with(|pod| Some(pod.metadata)).await?)
+        admission::caller(
+            &connection.in_plane("v1", "Pod").list_with(|pod| Some(pod.metadata)).await?,
+        )
     };
-    let denials = admission::try_pods(at.client, at.namespace, controller, asker, pods).await;
+    let denials =
+        admission::try_pods(connection.client, connection.namespace, controller, asker, pods).await;
     denials.map_err(Fault::api("try the pods of the control plane"))
 }
 
 /// Returns the Secrets and ConfigMaps that the templates of etcd and of the API servers lack.
 pub(super) async fn references(
-    at: Connection<'_>,
+    connection: Connection<'_>,
 ) -> Result<Vec<(String, MissingReference)>, Fault> {
-    let mut workloads = at.in_plane("apps/v1", DEPLOYMENT).list().await?;
+    let mut workloads = connection.in_plane("apps/v1", DEPLOYMENT).list().await?;
     workloads.retain(|found| SERVERS.contains(&&*found.name_any()));
-    workloads.extend(at.in_plane("apps/v1", STATEFUL_SET).get(ETCD).await?);
+    workloads.extend(connection.in_plane("apps/v1", STATEFUL_SET).get(ETCD).await?);
     let mut found = Vec::new();
     for workload in workloads {
-        for reference in
-            missing(at.client, at.namespace, &workload.data["spec"]["template"]["spec"]).await
+        for reference in missing(
+            connection.client,
+            connection.namespace,
+            &workload.data["spec"]["template"]["spec"],
+        )
+        .await
         {
             found.push((
                 workload.name_any(),
@@ -71,11 +78,14 @@ pub(super) async fn references(
 }
 
 /// Returns the reasons for which this side would not create the namespaces or the roots of the other side.
-pub(super) async fn copy_denials(at: Connection<'_>, roots: &Roots) -> Result<Vec<String>, Fault> {
+pub(super) async fn copy_denials(
+    connection: Connection<'_>,
+    roots: &Roots,
+) -> Result<Vec<String>, Fault> {
     let mut found = Vec::new();
-    for (collection, object) in super::copy::first_objects(at, roots).await? {
-        let objects = Objects::of(at.client, &collection);
-        match dry_run(at.client, objects.api.resource_url(), &object, None).await {
+    for (collection, object) in super::copy::first_objects(connection, roots).await? {
+        let objects = Objects::of(connection.client, &collection);
+        match dry_run(connection.client, objects.api.resource_url(), &object, None).await {
             // The namespace of a root is missing, or a name is taken. Other checks judge both.
             Err(kube::Error::Api(status)) if matches!(status.code, 404 | 409) => {}
             Err(kube::Error::Api(status)) => {

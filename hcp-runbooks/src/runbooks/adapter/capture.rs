@@ -15,30 +15,40 @@ use crate::runbooks::data::view::object::{Object as _, ObjectId};
 use crate::runbooks::data::view::roots::Root;
 use crate::runbooks::data::view::workloads::STOPPED_REPLICAS;
 
-pub(super) async fn back_up(at: Connection<'_>, ids: &[ObjectId]) -> Result<Outcome, Fault> {
-    let objects = attachment(at, ids).await?;
-    let backup = at.all.store.take_with(&at.cluster_name(), &at.etcd().await?, objects).await?;
+pub(super) async fn back_up(
+    connection: Connection<'_>,
+    ids: &[ObjectId],
+) -> Result<Outcome, Fault> {
+    let objects = attachment(connection, ids).await?;
+    let backup = connection
+        .shared
+        .store
+        .take_with(&connection.cluster_name(), &connection.etcd().await?, objects)
+        .await?;
     Ok(Outcome::BackedUp(backup.into()))
 }
 
-pub(crate) async fn attachment(at: Connection<'_>, ids: &[ObjectId]) -> Result<Attachment, Fault> {
+pub(crate) async fn attachment(
+    connection: Connection<'_>,
+    ids: &[ObjectId],
+) -> Result<Attachment, Fault> {
     let mut objects = Vec::new();
-    for name in [&at.all.location.target.namespace, at.namespace] {
-        let namespace = at.namespaces().get(name).await;
+    for name in [&connection.shared.location.target.namespace, connection.namespace] {
+        let namespace = connection.namespaces().get(name).await;
         objects.push(json!(namespace.map_err(Fault::api(format!("read namespace {name}")))?));
     }
-    for (id, mut object) in fetch(at, ids).await? {
+    for (id, mut object) in fetch(connection, ids).await? {
         // Only the managed fields tell a label of Argo CD from one of Helm.
         crate::gitops::remove_marks(&mut object.metadata);
         object.metadata.managed_fields = None;
-        take_back_run(id, &mut object, at.run);
+        take_back_run(id, &mut object, connection.run);
         let mut object = json!(object);
         // The items of a list from the API server may lack their type.
         object["apiVersion"] = id.collection.resource.api_version.as_str().into();
         object["kind"] = id.kind().into();
         objects.push(object);
     }
-    let archive = Archive::new(objects).with_site(&site::record(at).await?);
+    let archive = Archive::new(objects).with_site(&site::record(connection).await?);
     Ok(Attachment::new(archive.to_json(), archive.saved_keys()))
 }
 

@@ -68,7 +68,7 @@ pub(super) struct Memory {
 /// One side of one run.
 #[derive(Clone, Copy)]
 pub(crate) struct Connection<'a> {
-    pub(super) all: &'a Connections,
+    pub(super) shared: &'a Connections,
     pub(super) side: Side,
     pub(super) run: &'a str,
     pub(super) client: &'a Client,
@@ -162,7 +162,7 @@ impl Connections {
 
     pub(crate) fn to<'a>(&'a self, side: Side, run: &'a str) -> Connection<'a> {
         let (client, memory) = &self.sides[side.index()];
-        Connection { all: self, side, run, client, namespace: &self.location.namespace, memory }
+        Connection { shared: self, side, run, client, namespace: &self.location.namespace, memory }
     }
 
     /// Begins to listen for heartbeats anew, unless this process has just looked at them.
@@ -182,7 +182,7 @@ impl Connections {
 
 impl<'a> Connection<'a> {
     pub(super) fn other(self) -> Self {
-        self.all.to(self.side.other(), self.run)
+        self.shared.to(self.side.other(), self.run)
     }
 
     /// Returns the objects of a kind in the control-plane namespace.
@@ -192,7 +192,7 @@ impl<'a> Connection<'a> {
 
     /// Returns the objects of a kind in the namespace of the `HostedCluster`.
     pub(super) fn beside_roots(self, api_version: &str, kind: &str) -> Objects {
-        Objects::new(self.client, &self.all.location.target.namespace, api_version, kind)
+        Objects::new(self.client, &self.shared.location.target.namespace, api_version, kind)
     }
 
     pub(super) fn collection_of(self, id: &ObjectId) -> Objects {
@@ -219,7 +219,7 @@ impl<'a> Connection<'a> {
 
     /// Returns the name of the cluster in the store.
     pub(super) fn cluster_name(self) -> String {
-        self.all.location.target.to_string()
+        self.shared.location.target.to_string()
     }
 
     pub(super) async fn etcd_set(self) -> Result<DynamicObject, Fault> {
@@ -229,9 +229,9 @@ impl<'a> Connection<'a> {
 
     pub(super) async fn hosted_etcd(self) -> Result<HostedEtcd, Fault> {
         let etcd =
-            HostedEtcd::of_cluster(self.client, self.namespace, &self.all.location.target.name)
+            HostedEtcd::of_cluster(self.client, self.namespace, &self.shared.location.target.name)
                 .await;
-        Ok(etcd.map_err(Fault::etcd)?.with_access(self.all.options.access))
+        Ok(etcd.map_err(Fault::etcd)?.with_access(self.shared.options.access))
     }
 
     pub(crate) async fn etcd(self) -> Result<hcp_etcd::Client, Fault> {

@@ -27,11 +27,11 @@ use crate::runbooks::data::view::site::mapped;
 use crate::runbooks::data::view::workloads::{ETCD, STATEFUL_SET};
 
 /// Creates the namespace of the roots and that of the control plane, unless they exist.
-pub(super) async fn namespaces(at: Connection<'_>) -> Result<(), Fault> {
-    for name in [&at.all.location.target.namespace, at.namespace] {
+pub(super) async fn namespaces(connection: Connection<'_>) -> Result<(), Fault> {
+    for name in [&connection.shared.location.target.namespace, connection.namespace] {
         let failed = || Fault::api(format!("create namespace {name}"));
-        let copy = namespace(at, name).await.map_err(failed())?;
-        match at.namespaces().create(&PostParams::default(), &copy).await {
+        let copy = namespace(connection, name).await.map_err(failed())?;
+        match connection.namespaces().create(&PostParams::default(), &copy).await {
             Err(kube::Error::Api(status)) if status.code == 409 => {}
             created => drop(created.map_err(failed())?),
         }
@@ -39,86 +39,96 @@ pub(super) async fn namespaces(at: Connection<'_>) -> Result<(), Fault> {
     Ok(())
 }
 
-async fn namespace(at: Connection<'_>, name: &str) -> kube::Result<Namespace> {
-    let mut original = at.other().namespaces().get(name).await?;
+async fn namespace(connection: Connection<'_>, name: &str) -> kube::Result<Namespace> {
+    let mut original = connection.other().namespaces().get(name).await?;
     crate::gitops::remove_marks(&mut original.metadata);
     let mut copy = Namespace::default();
     copy.metadata.name = Some(name.to_owned());
     copy.metadata.labels = original.metadata.labels;
-    copy.annotations_mut().insert(RUN.to_owned(), at.run.to_owned());
+    copy.annotations_mut().insert(RUN.to_owned(), connection.run.to_owned());
     Ok(copy)
 }
 
 /// Returns the copies that a dry run can try before the control-plane namespace exists.
 pub(super) async fn first_objects(
-    at: Connection<'_>,
+    connection: Connection<'_>,
     roots: &Roots,
 ) -> Result<Vec<(Arc<Collection>, Value)>, Fault> {
-    let plane = namespace(at, at.namespace)
+    let plane = namespace(connection, connection.namespace)
         .await
-        .map_err(Fault::api(format!("read namespace {}", at.namespace)))?;
+        .map_err(Fault::api(format!("read namespace {}", connection.namespace)))?;
     let mut found = vec![(Collection::new("", "v1", "Namespace"), json!(plane))];
     let roots = ids(roots.all());
-    for (id, original) in fetch(at.other(), &roots).await? {
+    for (id, original) in fetch(connection.other(), &roots).await? {
         found.push((id.collection.clone(), json!(paused_copy(id, &original))));
     }
     Ok(found)
 }
 
-pub(super) async fn lease(at: Connection<'_>) -> Result<(), Fault> {
-    let original = at.other().leases().require(JOURNAL_LEASE).await.map_err(on_other(at))?;
-    at.leases().create(at.run, copy(&original)).await.map(drop)
+pub(super) async fn lease(connection: Connection<'_>) -> Result<(), Fault> {
+    let original =
+        connection.other().leases().require(JOURNAL_LEASE).await.map_err(on_other(connection))?;
+    connection.leases().create(connection.run, copy(&original)).await.map(drop)
 }
 
-pub(super) async fn etcd(at: Connection<'_>) -> Result<(), Fault> {
+pub(super) async fn etcd(connection: Connection<'_>) -> Result<(), Fault> {
     // A single member has no account of its own, and pulls its image with the secret of this one.
     let account = json!({
         "apiVersion": "v1", "kind": "ServiceAccount",
         "imagePullSecrets": [{ "name": "pull-secret" }],
     });
     let ours = PatchParams::apply(MANAGER).force();
-    let applied = at
+    let applied = connection
         .in_plane("v1", "ServiceAccount")
         .api
         .patch("default", &ours, &Patch::Apply(account))
         .await;
     applied.map_err(Fault::api("change ServiceAccount default"))?;
-    let mut set = copy(&at.other().etcd_set().await.map_err(on_other(at))?);
+    let mut set = copy(&connection.other().etcd_set().await.map_err(on_other(connection))?);
     set.data["spec"]["replicas"] = 0.into();
-    let (old, new) = (site::record(at.other()).await?, site::record(at).await?);
+    let (old, new) = (site::record(connection.other()).await?, site::record(connection).await?);
     let lists = set.data["spec"]["template"]["spec"].as_object_mut().into_iter().flatten();
     let parts = lists.filter_map(|(_, list)| list.as_array_mut()).flatten();
     for image in parts.filter_map(|container| container.get_mut("image")) {
         let Some(name) = image.as_str() else { continue };
-        let chosen = mapped(name, &at.all.options.image_mappings);
+        let chosen = mapped(name, &connection.shared.options.image_mappings);
         *image = chosen.unwrap_or_else(|| old.image_at(&new, name)).into();
     }
     let template = json!({ "spec": { "template": set.data["spec"]["template"] } });
-    let sets = at.in_plane("apps/v1", STATEFUL_SET);
-    sets.create(at.run, set).await?;
+    let sets = connection.in_plane("apps/v1", STATEFUL_SET);
+    sets.create(connection.run, set).await?;
     // After a failed trial, the caller may have given other mappings.
     sets.merge(ETCD, template).await
 }
 
-pub(super) async fn settings(at: Connection<'_>, originals: &[ObjectId]) -> Result<(), Fault> {
-    for (id, original) in fetch(at.other(), originals).await? {
-        at.collection_of(id).create(at.run, paused_copy(id, &original)).await?;
+pub(super) async fn settings(
+    connection: Connection<'_>,
+    originals: &[ObjectId],
+) -> Result<(), Fault> {
+    for (id, original) in fetch(connection.other(), originals).await? {
+        connection.collection_of(id).create(connection.run, paused_copy(id, &original)).await?;
     }
     Ok(())
 }
 
-pub(super) async fn missing(at: Connection<'_>, originals: &[ObjectId]) -> Result<(), Fault> {
+pub(super) async fn missing(
+    connection: Connection<'_>,
+    originals: &[ObjectId],
+) -> Result<(), Fault> {
     for id in originals {
-        if at.collection_of(id).get(&id.name).await?.is_none() {
-            settings(at, from_ref(id)).await?;
+        if connection.collection_of(id).get(&id.name).await?.is_none() {
+            settings(connection, from_ref(id)).await?;
         }
     }
     Ok(())
 }
 
-pub(super) async fn machines(at: Connection<'_>, owners_first: &[ObjectId]) -> Result<(), Fault> {
+pub(super) async fn machines(
+    connection: Connection<'_>,
+    owners_first: &[ObjectId],
+) -> Result<(), Fault> {
     let mut new_uids = BTreeMap::new();
-    for (id, original) in fetch(at.other(), owners_first).await? {
+    for (id, original) in fetch(connection.other(), owners_first).await? {
         let mut copy = paused_copy(id, &original);
         // The garbage collector deletes an object whose owner does not exist. The operators write
         // the owners that are missing.
@@ -134,29 +144,39 @@ pub(super) async fn machines(at: Connection<'_>, owners_first: &[ObjectId]) -> R
                 })
                 .collect(),
         );
-        new_uids.insert(id.uid.clone(), at.collection_of(id).create(at.run, copy).await?);
+        new_uids.insert(
+            id.uid.clone(),
+            connection.collection_of(id).create(connection.run, copy).await?,
+        );
     }
     Ok(())
 }
 
-pub(super) async fn root(at: Connection<'_>, origin: Origin, id: &ObjectId) -> Result<(), Fault> {
-    let Some(original) = original_root(at, origin, id).await? else { return Ok(()) };
-    at.collection_of(id).create(at.run, paused_copy(id, &original)).await.map(drop)
-}
-
-pub(super) async fn pool_status(
-    at: Connection<'_>,
+pub(super) async fn root(
+    connection: Connection<'_>,
     origin: Origin,
     id: &ObjectId,
 ) -> Result<(), Fault> {
-    let Some(original) = original_root(at, origin, id).await? else { return Ok(()) };
-    carry(&original, &at.collection_of(id)).await
+    let Some(original) = original_root(connection, origin, id).await? else { return Ok(()) };
+    connection.collection_of(id).create(connection.run, paused_copy(id, &original)).await.map(drop)
+}
+
+pub(super) async fn pool_status(
+    connection: Connection<'_>,
+    origin: Origin,
+    id: &ObjectId,
+) -> Result<(), Fault> {
+    let Some(original) = original_root(connection, origin, id).await? else { return Ok(()) };
+    carry(&original, &connection.collection_of(id)).await
 }
 
 /// Asks the API server if it would create the copies. Changes nothing.
-pub(super) async fn try_copies(at: Connection<'_>, originals: &[ObjectId]) -> Result<(), Fault> {
-    for (id, original) in fetch(at.other(), originals).await? {
-        at.collection_of(id).try_create(&paused_copy(id, &original)).await?;
+pub(super) async fn try_copies(
+    connection: Connection<'_>,
+    originals: &[ObjectId],
+) -> Result<(), Fault> {
+    for (id, original) in fetch(connection.other(), originals).await? {
+        connection.collection_of(id).try_create(&paused_copy(id, &original)).await?;
     }
     Ok(())
 }
@@ -164,12 +184,12 @@ pub(super) async fn try_copies(at: Connection<'_>, originals: &[ObjectId]) -> Re
 /// Writes copies of this side's objects into the bundle. They have no owners, because the garbage
 /// collector of another side would delete such a Machine, and so end its instance.
 pub(super) async fn bundle(
-    at: Connection<'_>,
+    connection: Connection<'_>,
     backup: &Backup,
     objects: &[ObjectId],
 ) -> Result<(), Fault> {
-    let Some(bundle) = &at.all.bundle else { return Ok(()) };
-    let copies = fetch(at, objects)
+    let Some(bundle) = &connection.shared.bundle else { return Ok(()) };
+    let copies = fetch(connection, objects)
         .await?
         .into_iter()
         .map(|(id, original)| (id, paused_copy(id, &original)))
@@ -178,28 +198,30 @@ pub(super) async fn bundle(
 }
 
 async fn original_root(
-    at: Connection<'_>,
+    connection: Connection<'_>,
     origin: Origin,
     id: &ObjectId,
 ) -> Result<Option<DynamicObject>, Fault> {
     match origin {
-        Origin::Source => at.other().collection_of(id).get(&id.name).await.map_err(on_other(at)),
-        Origin::Saved => saved_roots::get(at, id).await,
+        Origin::Source => {
+            connection.other().collection_of(id).get(&id.name).await.map_err(on_other(connection))
+        }
+        Origin::Saved => saved_roots::get(connection, id).await,
     }
 }
 
 /// Reads the objects that still exist, in the same order. The control plane's objects take one list for each kind.
 /// Other namespaces also have the objects of neighbours, so ours are read by their names.
 pub(super) async fn fetch<'a>(
-    at: Connection<'_>,
+    connection: Connection<'_>,
     ids: &'a [ObjectId],
 ) -> Result<Vec<(&'a ObjectId, DynamicObject)>, Fault> {
-    let failed = |fault: Fault| fault.on(at.side);
+    let failed = |fault: Fault| fault.on(connection.side);
     let mut lists = BTreeMap::new();
     let mut found = Vec::new();
     for id in ids {
-        let objects = at.collection_of(id);
-        if ids.len() == 1 || id.collection.namespace != at.namespace {
+        let objects = connection.collection_of(id);
+        if ids.len() == 1 || id.collection.namespace != connection.namespace {
             let object = objects.get_if_served(&id.name).await.map_err(failed)?;
             found.extend(object.map(|object| (id, object)));
             continue;
@@ -233,6 +255,6 @@ fn paused_copy(id: &ObjectId, original: &DynamicObject) -> DynamicObject {
     }
 }
 
-fn on_other(at: Connection<'_>) -> impl FnOnce(Fault) -> Fault {
-    move |fault| fault.on(at.side.other())
+fn on_other(connection: Connection<'_>) -> impl FnOnce(Fault) -> Fault {
+    move |fault| fault.on(connection.side.other())
 }

@@ -16,25 +16,25 @@ df -B1 --output=avail "$data" | tail -n 1
 du -sB1 "$data".before-* "$data".restored-* 2>/dev/null | cut -f 1"#;
 
 /// Leaves out the members that cannot be asked. The size of their claims must do.
-pub(super) async fn measure(at: Connection<'_>) -> Result<Vec<Disk>, Fault> {
-    let client = at.etcd().await?;
+pub(super) async fn measure(connection: Connection<'_>) -> Result<Vec<Disk>, Fault> {
+    let client = connection.etcd().await?;
     let members: Vec<_> = client
         .topology()
         .members()
         .iter()
-        .map(|member| of_member(at, member.name.to_string()))
+        .map(|member| of_member(connection, member.name.to_string()))
         .collect();
     Ok(join_all(members).await.into_iter().flatten().collect())
 }
 
-async fn of_member(at: Connection<'_>, member: String) -> Option<Disk> {
-    let output = Container { at, pod: &member, name: ETCD }.ask(MEASURE).await.ok()?;
+async fn of_member(connection: Connection<'_>, member: String) -> Option<Disk> {
+    let output = Container { connection, pod: &member, name: ETCD }.ask(MEASURE).await.ok()?;
     let mut numbers = output.split_whitespace().map_while(|number| number.parse::<u64>().ok());
     Some(Disk { free: numbers.next()?, left_over: numbers.sum(), member })
 }
 
-pub(super) async fn full(at: Connection<'_>) -> Result<Vec<String>, Fault> {
-    let api = at.typed::<Pod>();
+pub(super) async fn full(connection: Connection<'_>) -> Result<Vec<String>, Fault> {
+    let api = connection.typed::<Pod>();
     let pods = api.list(&ListParams::default().labels("app=etcd")).await;
     let tail = LogParams {
         container: Some(ETCD.to_owned()),
@@ -43,7 +43,7 @@ pub(super) async fn full(at: Connection<'_>) -> Result<Vec<String>, Fault> {
     };
     let says_so = |text: &String| text.contains("no space left on device");
     let mut full = Vec::new();
-    for pod in pods.map_err(Fault::api(format!("list pods in {}", at.namespace)))? {
+    for pod in pods.map_err(Fault::api(format!("list pods in {}", connection.namespace)))? {
         // The message has only the end of a stack trace. The log needs a further permission.
         if let Some(message) = exit_message(&pod)
             && (says_so(&message) || api.logs(&pod.name_any(), &tail).await.iter().any(says_so))

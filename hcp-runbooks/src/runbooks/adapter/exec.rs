@@ -17,7 +17,7 @@ pub(super) const BUFFER: usize = 256 << 10;
 /// A container in the control-plane namespace.
 #[derive(Clone, Copy)]
 pub(super) struct Container<'a> {
-    pub(super) at: Connection<'a>,
+    pub(super) connection: Connection<'a>,
     pub(super) pod: &'a str,
     pub(super) name: &'a str,
 }
@@ -57,7 +57,7 @@ impl Container<'_> {
     }
 
     fn shell(self) -> PodShell {
-        PodShell::new(self.at.typed(), self.pod, self.name)
+        PodShell::new(self.connection.typed(), self.pod, self.name)
     }
 
     fn fault(self, error: ShellError) -> Fault {

@@ -23,45 +23,54 @@ use crate::runbooks::data::view::object::MANAGER;
 const KEY: &str = "nodes-1.json";
 
 /// A restore may write Secrets, but no ConfigMaps. Kubernetes deletes this one with the run's Lease.
-fn secret_name(at: Connection<'_>) -> String {
-    format!("hcp-nodes-{}", at.run)
+fn secret_name(connection: Connection<'_>) -> String {
+    format!("hcp-nodes-{}", connection.run)
 }
 
-pub(super) async fn view(at: Connection<'_>) -> Result<BTreeMap<String, HostedNode>, Fault> {
+pub(super) async fn view(
+    connection: Connection<'_>,
+) -> Result<BTreeMap<String, HostedNode>, Fault> {
     let read = |node: Node| Some((node.name_any(), HostedNode::read(&json!(node))));
-    Ok(list(at, read).await?.into_iter().collect())
+    Ok(list(connection, read).await?.into_iter().collect())
 }
 
-async fn list<T>(at: Connection<'_>, keep: impl FnMut(Node) -> Option<T>) -> Result<Vec<T>, Fault> {
-    with_client(at, |hosted| async move {
+async fn list<T>(
+    connection: Connection<'_>,
+    keep: impl FnMut(Node) -> Option<T>,
+) -> Result<Vec<T>, Fault> {
+    with_client(connection, |hosted| async move {
         list_in_pages(&Api::<Node>::all(hosted), &ListParams::default(), keep).await
     })
     .await
 }
 
-pub(super) async fn save(at: Connection<'_>, names: &[String]) -> Result<(), Fault> {
-    let copies = list(at, |node| names.contains(&node.name_any()).then(|| copy(node))).await?;
-    let name = secret_name(at);
+pub(super) async fn save(connection: Connection<'_>, names: &[String]) -> Result<(), Fault> {
+    let copies =
+        list(connection, |node| names.contains(&node.name_any()).then(|| copy(node))).await?;
+    let name = secret_name(connection);
     let secret = json!({
         "apiVersion": "v1", "kind": "Secret",
-        "metadata": { "name": name, "ownerReferences": side_pod::owners(at).await? },
+        "metadata": { "name": name, "ownerReferences": side_pod::owners(connection).await? },
         "stringData": { KEY: json!(copies).to_string() },
     });
     let ours = PatchParams::apply(MANAGER).force();
-    let written = at.typed::<Secret>().patch(&name, &ours, &Patch::Apply(secret)).await;
+    let written = connection.typed::<Secret>().patch(&name, &ours, &Patch::Apply(secret)).await;
     written.map(drop).map_err(Fault::api(format!("write Secret {name}")))
 }
 
-pub(super) async fn recreate(at: Connection<'_>, names: &[String]) -> Result<Outcome, Fault> {
-    let name = secret_name(at);
-    let secret = at.typed::<Secret>().get_opt(&name).await;
+pub(super) async fn recreate(
+    connection: Connection<'_>,
+    names: &[String],
+) -> Result<Outcome, Fault> {
+    let name = secret_name(connection);
+    let secret = connection.typed::<Secret>().get_opt(&name).await;
     let secret = secret.map_err(Fault::api(format!("read Secret {name}")))?;
     let mut copies = secret.map_or(Ok(Vec::new()), saved).map_err(Fault::etcd)?;
     copies.retain(|node| names.contains(&node.name_any()));
     if copies.is_empty() {
         return Ok(Outcome::Unchanged);
     }
-    with_client(at, |hosted| async move {
+    with_client(connection, |hosted| async move {
         for node in &copies {
             match Api::all(hosted.clone()).create(&PostParams::default(), node).await {
                 Err(kube::Error::Api(status)) if status.code == 409 => {}

@@ -7,8 +7,8 @@ use super::objects::Objects;
 use crate::runbooks::data::error::Fault;
 use crate::runbooks::data::view::hosts::{ASSISTED, Hosts, METAL};
 
-pub(super) async fn view(at: Connection<'_>, namespace: &str) -> Result<Hosts, Fault> {
-    let all = |api_version, kind| Objects::new(at.client, namespace, api_version, kind);
+pub(super) async fn view(connection: Connection<'_>, namespace: &str) -> Result<Hosts, Fault> {
+    let all = |api_version, kind| Objects::new(connection.client, namespace, api_version, kind);
     let lists = try_join5(
         all(ASSISTED, "Agent").views(),
         all(METAL, "BareMetalHost").views(),

@@ -18,8 +18,11 @@ use crate::runbooks::data::view::settings::key_name;
 
 const PREFIX: &str = "/kubernetes.io/";
 
-pub(super) async fn of_backup(at: Connection<'_>, backup: &Backup) -> Result<Inventory, Fault> {
-    let objects = Objects::fetch(&at.all.store, backup).await.map_err(Fault::etcd)?;
+pub(super) async fn of_backup(
+    connection: Connection<'_>,
+    backup: &Backup,
+) -> Result<Inventory, Fault> {
+    let objects = Objects::fetch(&connection.shared.store, backup).await.map_err(Fault::etcd)?;
     spawn_blocking(move || read(&objects)).await.map_err(Fault::etcd)?.map_err(Fault::etcd)
 }
 
@@ -57,8 +60,8 @@ fn read(objects: &Objects) -> Result<Inventory, ObjectsError> {
     Ok(found)
 }
 
-pub(super) async fn of_etcd(at: Connection<'_>) -> Result<LiveKeys, Fault> {
-    let etcd = at.etcd().await?;
+pub(super) async fn of_etcd(connection: Connection<'_>) -> Result<LiveKeys, Fault> {
+    let etcd = connection.etcd().await?;
     let mut found = LiveKeys::default();
     for folder in ["minions/", "persistentvolumes/", "jobs/", "cronjobs/"] {
         let prefix = [PREFIX, folder].concat();
@@ -74,10 +77,12 @@ pub(super) async fn of_etcd(at: Connection<'_>) -> Result<LiveKeys, Fault> {
     Ok(found)
 }
 
-pub(super) async fn key_secrets(at: Connection<'_>) -> Result<BTreeMap<String, String>, Fault> {
+pub(super) async fn key_secrets(
+    connection: Connection<'_>,
+) -> Result<BTreeMap<String, String>, Fault> {
     let named = |secret: DynamicObject| {
         let key = BASE64_STANDARD.decode(secret.data["data"]["key"].as_str()?).ok()?;
         Some((secret.name_any(), key_name(&key)))
     };
-    Ok(at.beside_roots("v1", "Secret").list_with(named).await?.into_iter().collect())
+    Ok(connection.beside_roots("v1", "Secret").list_with(named).await?.into_iter().collect())
 }

@@ -13,8 +13,8 @@ use crate::runbooks::data::error::{Fault, RunbookError};
 use crate::runbooks::data::timing::REQUEST_TIMEOUT;
 use crate::runbooks::data::view::network::{Network, NetworkPod, OVN_NAMESPACE};
 
-pub(super) async fn view(at: Connection<'_>) -> Result<Network, Fault> {
-    with_client(at, |hosted| async move {
+pub(super) async fn view(connection: Connection<'_>) -> Result<Network, Fault> {
+    with_client(connection, |hosted| async move {
         let all = ListParams::default();
         let pods = Api::<Pod>::namespaced(hosted.clone(), OVN_NAMESPACE);
         let pods = hcp_core::list_in_pages(&pods, &all, |pod| Some(NetworkPod::read(&pod))).await?;
@@ -25,8 +25,8 @@ pub(super) async fn view(at: Connection<'_>) -> Result<Network, Fault> {
     .await
 }
 
-pub(super) async fn delete(at: Connection<'_>, names: &[String]) -> Result<(), Fault> {
-    with_client(at, |hosted| async move {
+pub(super) async fn delete(connection: Connection<'_>, names: &[String]) -> Result<(), Fault> {
+    with_client(connection, |hosted| async move {
         let pods = Api::<Pod>::namespaced(hosted, OVN_NAMESPACE);
         for name in names {
             match pods.delete(name, &DeleteParams::default()).await {
@@ -40,12 +40,13 @@ pub(super) async fn delete(at: Connection<'_>, names: &[String]) -> Result<(), F
 }
 
 pub(super) async fn with_client<T, F: Future<Output = kube::Result<T>>>(
-    at: Connection<'_>,
+    connection: Connection<'_>,
     work: impl FnOnce(Client) -> F,
 ) -> Result<T, Fault> {
     let connected = async {
-        let cluster: ClusterName = at.all.location.target.to_string().parse()?;
-        let hosted = connect_hosted(at.client, &cluster, at.all.options.access).await?;
+        let cluster: ClusterName = connection.shared.location.target.to_string().parse()?;
+        let hosted =
+            connect_hosted(connection.client, &cluster, connection.shared.options.access).await?;
         Ok(work(with_time_limit(&hosted, REQUEST_TIMEOUT)).await?)
     };
     connected.await.map_err(|error: Error| RunbookError::Etcd(error).into())

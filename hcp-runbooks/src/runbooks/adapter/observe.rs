@@ -18,7 +18,7 @@ use super::{
     addresses, admission, certificates, copy, disks, etcd, hosted_nodes, hosts, hub, inventory,
     network, pausing, permissions, placement, saved_roots, script, site,
 };
-use crate::runbooks::data::decision::{Part, Probe, Seen, Views};
+use crate::runbooks::data::decision::{Part, Probe, ReadState, Views};
 use crate::runbooks::data::error::Fault;
 use crate::runbooks::data::location::JOURNAL_LEASE;
 use crate::runbooks::data::permissions::Permissions;
@@ -38,157 +38,195 @@ use crate::runbooks::data::view::workloads::{
 /// Reads a part. If that fails, the view says so, and `failures` keeps the error.
 #[expect(clippy::too_many_lines, reason = "one arm for each part")]
 pub(crate) async fn read(
-    at: Connection<'_>,
+    connection: Connection<'_>,
     part: Part,
     views: &mut Views,
     failures: &mut Failures,
 ) {
-    macro_rules! seen {
+    macro_rules! read {
         ($request:expr) => {
-            failures.see(at.side, boxed(|| $request).await.map_err(Fault::from))
+            failures.see(connection.side, boxed(|| $request).await.map_err(Fault::from))
         };
     }
-    let view = &mut views.sites[at.side.index()];
-    let (cluster, heartbeats) = (&at.cluster_name(), &at.memory.heartbeats);
+    let view = &mut views.sites[connection.side.index()];
+    let (cluster, heartbeats) = (&connection.cluster_name(), &connection.memory.heartbeats);
     match part {
-        Part::Identity => view.identity = seen!(identity(at)),
-        Part::OperatorIsDown => view.operator_is_down = seen!(operator_is_down(at)),
-        Part::Operator => view.operator = seen!(operator(at)),
-        Part::Record => view.record = seen!(site::record(at)),
-        Part::KeyObstacle => view.key_obstacle = Seen::Known(at.memory.key_obstacle.clone()),
-        Part::Roots => view.roots = seen!(roots(at)),
-        Part::SavedRoots => view.saved_roots = seen!(saved_roots::view(at)),
-        Part::AllRoots => {
-            let kinds = ["HostedCluster", "NodePool"].map(|kind| at.beside_roots(HYPERSHIFT, kind));
-            view.all_roots = seen!(views_of(kinds.into()));
+        Part::Identity => view.identity = read!(identity(connection)),
+        Part::OperatorIsDown => view.operator_is_down = read!(operator_is_down(connection)),
+        Part::Operator => view.operator = read!(operator(connection)),
+        Part::Record => view.record = read!(site::record(connection)),
+        Part::KeyObstacle => {
+            view.key_obstacle = ReadState::Known(connection.memory.key_obstacle.clone());
         }
-        Part::Reconciliation => view.reconciliation = seen!(pausing::reconciliation(at)),
+        Part::Roots => view.roots = read!(roots(connection)),
+        Part::SavedRoots => view.saved_roots = read!(saved_roots::view(connection)),
+        Part::AllRoots => {
+            let kinds =
+                ["HostedCluster", "NodePool"].map(|kind| connection.beside_roots(HYPERSHIFT, kind));
+            view.all_roots = read!(views_of(kinds.into()));
+        }
+        Part::Reconciliation => view.reconciliation = read!(pausing::reconciliation(connection)),
         Part::SharedSettings => {
-            let kinds = ["Secret", "ConfigMap"].map(|kind| at.beside_roots("v1", kind));
-            view.shared_settings = seen!(views_of(kinds.into()));
+            let kinds = ["Secret", "ConfigMap"].map(|kind| connection.beside_roots("v1", kind));
+            view.shared_settings = read!(views_of(kinds.into()));
         }
         Part::SharedMetas => {
-            let kinds = ["Secret", "ConfigMap"].map(|kind| at.beside_roots("v1", kind).metas());
-            view.shared_metas = seen!(try_join_all(kinds)).map(|kinds| kinds.concat());
+            let kinds =
+                ["Secret", "ConfigMap"].map(|kind| connection.beside_roots("v1", kind).metas());
+            view.shared_metas = read!(try_join_all(kinds)).map(|kinds| kinds.concat());
         }
-        Part::Namespace => view.namespace = seen!(namespace(at)),
+        Part::Namespace => view.namespace = read!(namespace(connection)),
         Part::NestedClusters => {
-            view.nested_clusters = seen!(at.in_plane(HYPERSHIFT, "HostedCluster").views());
+            view.nested_clusters = read!(connection.in_plane(HYPERSHIFT, "HostedCluster").views());
         }
-        Part::Planes => view.planes = seen!(at.in_plane(HYPERSHIFT, "HostedControlPlane").views()),
-        Part::UnlabelledPlanes => view.unlabelled_planes = seen!(unlabelled_planes(at)),
+        Part::Planes => {
+            view.planes = read!(connection.in_plane(HYPERSHIFT, "HostedControlPlane").views());
+        }
+        Part::UnlabelledPlanes => view.unlabelled_planes = read!(unlabelled_planes(connection)),
         Part::PlaneSettings => {
             let kinds = ["Secret", "ConfigMap", "ServiceAccount", "Service"];
-            view.plane_settings = seen!(views_of(kinds.map(|kind| at.in_plane("v1", kind)).into()));
+            view.plane_settings =
+                read!(views_of(kinds.map(|kind| connection.in_plane("v1", kind)).into()));
         }
-        Part::Signers => view.signers = seen!(signers(at)),
-        Part::Lease => view.lease = seen!(at.leases().view(JOURNAL_LEASE)),
-        Part::Machines => view.machines = seen!(machines(at)),
-        Part::LoadBalancers => view.load_balancers = seen!(addresses::published_services(at)),
-        Part::Routes => view.routes = seen!(at.in_plane("route.openshift.io/v1", "Route").views()),
-        Part::NodePorts => view.node_ports = seen!(addresses::node_ports(at)),
-        Part::NodeAddresses => view.node_addresses = seen!(addresses::of_nodes(at)),
-        Part::ExternalDns => view.external_dns = seen!(addresses::external_dns(at)),
-        Part::Hosts(namespace) => view.hosts = seen!(hosts::view(at, &namespace)),
+        Part::Signers => view.signers = read!(signers(connection)),
+        Part::Lease => view.lease = read!(connection.leases().view(JOURNAL_LEASE)),
+        Part::Machines => view.machines = read!(machines(connection)),
+        Part::LoadBalancers => {
+            view.load_balancers = read!(addresses::published_services(connection));
+        }
+        Part::Routes => {
+            view.routes = read!(connection.in_plane("route.openshift.io/v1", "Route").views());
+        }
+        Part::NodePorts => view.node_ports = read!(addresses::node_ports(connection)),
+        Part::NodeAddresses => view.node_addresses = read!(addresses::of_nodes(connection)),
+        Part::ExternalDns => view.external_dns = read!(addresses::external_dns(connection)),
+        Part::Hosts(namespace) => view.hosts = read!(hosts::view(connection, &namespace)),
         Part::ClusterDeployments => {
-            view.cluster_deployments = seen!(at.in_plane(HIVE, "ClusterDeployment").views());
+            view.cluster_deployments =
+                read!(connection.in_plane(HIVE, "ClusterDeployment").views());
         }
-        Part::Attachment => view.attachment = seen!(hub::attachment(at)),
-        Part::UserVolumes => view.user_volumes = seen!(user_volumes(at)),
-        Part::Network => view.network = seen!(network::view(at)),
-        Part::KnownNodes => view.known_nodes = Seen::Known(heartbeats.lock().await.known()),
-        Part::Workloads => view.workloads = seen!(workloads(at)),
-        Part::Claims => view.claims = seen!(claims(at)),
-        Part::Disks => view.disks = seen!(disks::measure(at)),
-        Part::FullDisks => view.full_disks = seen!(disks::full(at)),
-        Part::ManagementNodes => view.management_nodes = seen!(placement::nodes(at)),
-        Part::MemberVolumes => view.member_volumes = seen!(placement::volumes(at)),
-        Part::Denials => view.denials = seen!(admission::denials(at)),
-        Part::MissingReferences => view.missing_references = seen!(admission::references(at)),
-        Part::CopyDenials => view.copy_denials = seen!(copy_denials(at)),
-        Part::HomeIsDeleted => view.home_is_deleted = seen!(home_is_deleted(at)),
-        Part::PauseObstacle => view.pause_obstacle = seen!(pausing::obstacle(at)),
-        Part::EtcdCertificates => view.etcd_certificates = seen!(certificates::view(at)),
-        Part::Overdrafts => view.overdrafts = seen!(placement::overdrafts(at)),
-        Part::WaitingPods => view.waiting_pods = seen!(placement::waiting_pods(at)),
-        Part::KeySecrets => view.key_secrets = seen!(inventory::key_secrets(at)),
-        Part::Inventory(backup) => view.inventory = seen!(inventory::of_backup(at, &backup)),
-        Part::LiveKeys => view.live_keys = seen!(inventory::of_etcd(at)),
-        Part::HostedNodes => view.hosted_nodes = seen!(hosted_nodes::view(at)),
-        Part::StopsGracefully => view.stops_gracefully = Seen::Known(at.all.options.graceful_stop),
+        Part::Attachment => view.attachment = read!(hub::attachment(connection)),
+        Part::UserVolumes => view.user_volumes = read!(user_volumes(connection)),
+        Part::Network => view.network = read!(network::view(connection)),
+        Part::KnownNodes => view.known_nodes = ReadState::Known(heartbeats.lock().await.known()),
+        Part::Workloads => view.workloads = read!(workloads(connection)),
+        Part::Claims => view.claims = read!(claims(connection)),
+        Part::Disks => view.disks = read!(disks::measure(connection)),
+        Part::FullDisks => view.full_disks = read!(disks::full(connection)),
+        Part::ManagementNodes => view.management_nodes = read!(placement::nodes(connection)),
+        Part::MemberVolumes => view.member_volumes = read!(placement::volumes(connection)),
+        Part::Denials => view.denials = read!(admission::denials(connection)),
+        Part::MissingReferences => {
+            view.missing_references = read!(admission::references(connection));
+        }
+        Part::CopyDenials => view.copy_denials = read!(copy_denials(connection)),
+        Part::HomeIsDeleted => view.home_is_deleted = read!(home_is_deleted(connection)),
+        Part::PauseObstacle => view.pause_obstacle = read!(pausing::obstacle(connection)),
+        Part::EtcdCertificates => view.etcd_certificates = read!(certificates::view(connection)),
+        Part::Overdrafts => view.overdrafts = read!(placement::overdrafts(connection)),
+        Part::WaitingPods => view.waiting_pods = read!(placement::waiting_pods(connection)),
+        Part::KeySecrets => view.key_secrets = read!(inventory::key_secrets(connection)),
+        Part::Inventory(backup) => {
+            view.inventory = read!(inventory::of_backup(connection, &backup));
+        }
+        Part::LiveKeys => view.live_keys = read!(inventory::of_etcd(connection)),
+        Part::HostedNodes => view.hosted_nodes = read!(hosted_nodes::view(connection)),
+        Part::StopsGracefully => {
+            view.stops_gracefully = ReadState::Known(connection.shared.options.graceful_stop);
+        }
         Part::ListeningSince => {
-            view.listening_since = Seen::Known(heartbeats.lock().await.first_look);
+            view.listening_since = ReadState::Known(heartbeats.lock().await.first_look);
         }
         Part::FirstHeartbeat => {
-            view.first_heartbeat = Seen::Known(heartbeats.lock().await.first_heard);
+            view.first_heartbeat = ReadState::Known(heartbeats.lock().await.first_heard);
         }
-        Part::RecoveryJob => view.recovery_job = seen!(recovery_job(at)),
-        Part::Repairs => view.repairs = seen!(etcd::repairs(at)),
-        Part::Etcd => view.etcd = seen!(etcd::view(at, Depth::Status)),
-        Part::HashedEtcd => view.hashed_etcd = seen!(etcd::view(at, Depth::Everyone)),
-        Part::LastWrite => view.last_write = seen!(etcd::last_write(at)),
-        Part::LiveNodes => view.live_nodes = seen!(etcd::live_nodes(at)),
-        Part::UrlIsFresh => view.url_is_fresh = Seen::Known(script::url_is_fresh(at).await),
-        Part::SkipsTrial => view.skips_trial = Seen::Known(at.all.options.skip_trial),
-        Part::WantsBundle => view.wants_bundle = Seen::Known(at.all.bundle.is_some()),
-        Part::KeepsSecrets => view.keeps_secrets = Seen::Known(at.all.store.has_recipients()),
+        Part::RecoveryJob => view.recovery_job = read!(recovery_job(connection)),
+        Part::Repairs => view.repairs = read!(etcd::repairs(connection)),
+        Part::Etcd => view.etcd = read!(etcd::view(connection, Depth::Status)),
+        Part::HashedEtcd => view.hashed_etcd = read!(etcd::view(connection, Depth::Everyone)),
+        Part::LastWrite => view.last_write = read!(etcd::last_write(connection)),
+        Part::LiveNodes => view.live_nodes = read!(etcd::live_nodes(connection)),
+        Part::UrlIsFresh => {
+            view.url_is_fresh = ReadState::Known(script::url_is_fresh(connection).await);
+        }
+        Part::SkipsTrial => {
+            view.skips_trial = ReadState::Known(connection.shared.options.skip_trial);
+        }
+        Part::WantsBundle => {
+            view.wants_bundle = ReadState::Known(connection.shared.bundle.is_some());
+        }
+        Part::KeepsSecrets => {
+            view.keeps_secrets = ReadState::Known(connection.shared.store.has_recipients());
+        }
         Part::Backups | Part::FlawedBackups => {
-            let listing = seen!(at.all.store.listing(cluster));
+            let listing = read!(connection.shared.store.listing(cluster));
             view.backups = listing.clone().map(|listing| listing.backups);
             view.flawed_backups = listing.map(|listing| listing.flawed);
         }
-        Part::Key(name) => view.keys.push((name.clone(), seen!(key(at, &name)))),
+        Part::Key(name) => view.keys.push((name.clone(), read!(key(connection, &name)))),
         Part::WriteAfter(revision) => {
-            view.writes.push((revision, seen!(etcd::write_after(at, revision))));
+            view.writes.push((revision, read!(etcd::write_after(connection, revision))));
         }
         Part::Probe(question) => {
-            let answer = seen!(probe(at, &question));
-            views.probes[at.side.index()].push((question, answer));
+            let answer = read!(probe(connection, &question));
+            views.probes[connection.side.index()].push((question, answer));
         }
     }
 }
 
-async fn probe(at: Connection<'_>, probe: &Probe) -> Result<bool, Fault> {
+async fn probe(connection: Connection<'_>, probe: &Probe) -> Result<bool, Fault> {
     match probe {
-        Probe::HasEncryptionKey(name) => return has_encryption_key(at, name).await,
+        Probe::HasEncryptionKey(name) => return has_encryption_key(connection, name).await,
         Probe::HasStorageClass(class) => {
-            let found = Api::<StorageClass>::all(at.client.clone()).get_opt(class).await;
+            let found = Api::<StorageClass>::all(connection.client.clone()).get_opt(class).await;
             return Ok(found.map_err(Fault::api(format!("read StorageClass {class}")))?.is_some());
         }
         Probe::HasNamespace(name) => {
-            let found = at.namespaces().get_opt(name).await;
+            let found = connection.namespaces().get_opt(name).await;
             let found = found.map_err(Fault::api(format!("read namespace {name}")))?;
             return Ok(found.is_some_and(|found| found.metadata.deletion_timestamp.is_none()));
         }
-        Probe::HasDefaultStorageClass => return site::has_default_class(at).await,
-        Probe::Permissions(_) | Probe::MayExec | Probe::MayRestartDns if at.all.only_reads => {}
-        Probe::MayRestartDns => return addresses::may_restart_dns(at).await,
-        Probe::Permissions(moved) => permissions::require(at, moved).await?,
+        Probe::HasDefaultStorageClass => return site::has_default_class(connection).await,
+        Probe::Permissions(_) | Probe::MayExec | Probe::MayRestartDns
+            if connection.shared.only_reads => {}
+        Probe::MayRestartDns => return addresses::may_restart_dns(connection).await,
+        Probe::Permissions(moved) => permissions::require(connection, moved).await?,
         Probe::ServesKind(kind) => {
             let ApiResource { plural, api_version, .. } = &kind.resource;
-            let listed =
-                Objects::of(at.client, kind).api.list(&ListParams::default().limit(1)).await;
+            let listed = Objects::of(connection.client, kind)
+                .api
+                .list(&ListParams::default().limit(1))
+                .await;
             listed.map_err(Fault::api(format!(
                 "list {plural} of {api_version}, whose CRD must be"
             )))?;
         }
-        Probe::AdmitsCopies(originals) => copy::try_copies(at, originals).await?,
-        Probe::AdmitsScript(backup) => script::try_add(at, backup).await?,
-        Probe::UsesUrl(_) if at.all.stores_fold => {}
+        Probe::AdmitsCopies(originals) => copy::try_copies(connection, originals).await?,
+        Probe::AdmitsScript(backup) => script::try_add(connection, backup).await?,
+        Probe::UsesUrl(_) if connection.shared.stores_fold => {}
         Probe::UsesUrl(backup) => {
-            return Ok(script::url(at, backup, script::URL_LIFETIME).await?.is_some());
+            return Ok(script::url(connection, backup, script::URL_LIFETIME).await?.is_some());
         }
         Probe::MayExec => {
-            permissions::require_all(at, Permissions::to_exec(&at.all.location)).await?;
+            permissions::require_all(connection, Permissions::to_exec(&connection.shared.location))
+                .await?;
         }
         Probe::MayHoldMachines => {
-            permissions::require_all(at, Permissions::to_hold_machines(&at.all.location)).await?;
+            permissions::require_all(
+                connection,
+                Permissions::to_hold_machines(&connection.shared.location),
+            )
+            .await?;
         }
         Probe::MayRecordKey => {
-            permissions::require_all(at, Permissions::to_record_key(&at.all.location)).await?;
+            permissions::require_all(
+                connection,
+                Permissions::to_record_key(&connection.shared.location),
+            )
+            .await?;
         }
         Probe::BackupIsIntact(backup) => {
-            at.all.store.copy_to(backup, &mut tokio::io::sink()).await?;
+            connection.shared.store.copy_to(backup, &mut tokio::io::sink()).await?;
         }
     }
     Ok(true)
@@ -198,19 +236,20 @@ async fn views_of<T: Object>(kinds: Vec<Objects>) -> Result<Vec<T>, Fault> {
     Ok(try_join_all(kinds.into_iter().map(Objects::views)).await?.into_iter().flatten().collect())
 }
 
-async fn identity(at: Connection<'_>) -> Result<String, Fault> {
-    let system = at.namespaces().get("kube-system").await;
+async fn identity(connection: Connection<'_>) -> Result<String, Fault> {
+    let system = connection.namespaces().get("kube-system").await;
     Ok(system.map_err(Fault::api("read namespace kube-system"))?.uid().unwrap_or_default())
 }
 
-async fn operator_is_down(at: Connection<'_>) -> Result<bool, Fault> {
-    let found =
-        Objects::new(at.client, OPERATOR_NAMESPACE, "apps/v1", DEPLOYMENT).get("operator").await?;
+async fn operator_is_down(connection: Connection<'_>) -> Result<bool, Fault> {
+    let found = Objects::new(connection.client, OPERATOR_NAMESPACE, "apps/v1", DEPLOYMENT)
+        .get("operator")
+        .await?;
     Ok(found.is_some_and(|operator| Workload::read(DEPLOYMENT, &operator, &[]).ready == 0))
 }
 
-async fn operator(at: Connection<'_>) -> Result<Option<Result<Operator, String>>, Fault> {
-    let maps = Api::<ConfigMap>::namespaced(at.client.clone(), OPERATOR_NAMESPACE);
+async fn operator(connection: Connection<'_>) -> Result<Option<Result<Operator, String>>, Fault> {
+    let maps = Api::<ConfigMap>::namespaced(connection.client.clone(), OPERATOR_NAMESPACE);
     let failed = Fault::api(format!("read ConfigMap {OPERATOR_NAMESPACE}/{SUPPORTED_VERSIONS}"));
     let found = maps.get_opt(SUPPORTED_VERSIONS).await.map_err(failed)?;
     Ok(found.map(|map| {
@@ -218,17 +257,17 @@ async fn operator(at: Connection<'_>) -> Result<Option<Result<Operator, String>>
     }))
 }
 
-async fn roots(at: Connection<'_>) -> Result<Roots, Fault> {
-    let name = &at.all.location.target.name;
-    let cluster = at.beside_roots(HYPERSHIFT, "HostedCluster").view(name);
-    let pools = at.beside_roots(HYPERSHIFT, "NodePool").views_with("clusterName", name);
+async fn roots(connection: Connection<'_>) -> Result<Roots, Fault> {
+    let name = &connection.shared.location.target.name;
+    let cluster = connection.beside_roots(HYPERSHIFT, "HostedCluster").view(name);
+    let pools = connection.beside_roots(HYPERSHIFT, "NodePool").views_with("clusterName", name);
     let (cluster, pools) = try_join(cluster, pools).await?;
     Ok(Roots { cluster, pools })
 }
 
-async fn namespace(at: Connection<'_>) -> Result<Option<Namespace>, Fault> {
-    let found = at.namespaces().get_opt(at.namespace).await;
-    let found = found.map_err(Fault::api(format!("read namespace {}", at.namespace)))?;
+async fn namespace(connection: Connection<'_>) -> Result<Option<Namespace>, Fault> {
+    let found = connection.namespaces().get_opt(connection.namespace).await;
+    let found = found.map_err(Fault::api(format!("read namespace {}", connection.namespace)))?;
     Ok(found.map(|found| Namespace {
         uid: found.uid().unwrap_or_default(),
         run: found.annotations().get(RUN).cloned(),
@@ -237,30 +276,30 @@ async fn namespace(at: Connection<'_>) -> Result<Option<Namespace>, Fault> {
     }))
 }
 
-async fn home_is_deleted(at: Connection<'_>) -> Result<bool, Fault> {
-    let found = Objects::new(at.client, "", "v1", "Namespace")
-        .get(&at.all.location.target.namespace)
+async fn home_is_deleted(connection: Connection<'_>) -> Result<bool, Fault> {
+    let found = Objects::new(connection.client, "", "v1", "Namespace")
+        .get(&connection.shared.location.target.namespace)
         .await?;
     Ok(found.is_some_and(|found| found.metadata.deletion_timestamp.is_some()))
 }
 
 /// A dry run needs the permission to write. The standby check of a reader names this gap.
-async fn copy_denials(at: Connection<'_>) -> Result<Vec<String>, Fault> {
-    if at.all.only_reads {
+async fn copy_denials(connection: Connection<'_>) -> Result<Vec<String>, Fault> {
+    if connection.shared.only_reads {
         return Ok(Vec::new());
     }
-    admission::copy_denials(at, &roots(at.other()).await?).await
+    admission::copy_denials(connection, &roots(connection.other()).await?).await
 }
 
-async fn unlabelled_planes(at: Connection<'_>) -> Result<Vec<Meta>, Fault> {
-    let planes = at.in_plane(HYPERSHIFT, "HostedControlPlane");
+async fn unlabelled_planes(connection: Connection<'_>) -> Result<Vec<Meta>, Fault> {
+    let planes = connection.in_plane(HYPERSHIFT, "HostedControlPlane");
     let mut found = planes.list().await?;
     found.retain(|plane| !plane.labels().contains_key(CAPI_CLUSTER));
     Ok(found.iter().map(|plane| Meta::read(&planes.collection, plane)).collect())
 }
 
-async fn signers(at: Connection<'_>) -> Result<BTreeMap<String, Sha256Digest>, Fault> {
-    let secrets = at.in_plane("v1", "Secret");
+async fn signers(connection: Connection<'_>) -> Result<BTreeMap<String, Sha256Digest>, Fault> {
+    let secrets = connection.in_plane("v1", "Secret");
     let found = try_join_all(SIGNERS.map(|name| secrets.get(name))).await?;
     Ok(found
         .iter()
@@ -269,17 +308,17 @@ async fn signers(at: Connection<'_>) -> Result<BTreeMap<String, Sha256Digest>, F
         .collect())
 }
 
-async fn key(at: Connection<'_>, name: &str) -> Result<Option<Sha256Digest>, Fault> {
+async fn key(connection: Connection<'_>, name: &str) -> Result<Option<Sha256Digest>, Fault> {
     // HyperShift reads only this field.
-    Ok(at
+    Ok(connection
         .beside_roots("v1", "Secret")
         .get(name)
         .await?
         .map(|secret| hash(&secret.data["data"]["key"])))
 }
 
-async fn has_encryption_key(at: Connection<'_>, key: &str) -> Result<bool, Fault> {
-    let Some(server) = at.in_plane("apps/v1", DEPLOYMENT).get(API_SERVER).await? else {
+async fn has_encryption_key(connection: Connection<'_>, key: &str) -> Result<bool, Fault> {
+    let Some(server) = connection.in_plane("apps/v1", DEPLOYMENT).get(API_SERVER).await? else {
         return Ok(false);
     };
     let volumes = items(&server.data["spec"]["template"]["spec"]["volumes"]);
@@ -287,37 +326,46 @@ async fn has_encryption_key(at: Connection<'_>, key: &str) -> Result<bool, Fault
     let Some(name) = config.and_then(|volume| volume["secret"]["secretName"].as_str()) else {
         return Ok(false);
     };
-    let secret = at.typed::<Secret>().get(name).await;
-    let secret = secret.map_err(Fault::api(format!("read Secret {}/{name}", at.namespace)))?;
+    let secret = connection.typed::<Secret>().get(name).await;
+    let secret =
+        secret.map_err(Fault::api(format!("read Secret {}/{name}", connection.namespace)))?;
     let config = secret.data.unwrap_or_default().remove("config.yaml").unwrap_or_default();
     let is_separator = |sign: char| sign.is_whitespace() || "\"',{}".contains(sign);
     Ok(String::from_utf8_lossy(&config.0).split(is_separator).any(|word| word == key))
 }
 
-async fn machines(at: Connection<'_>) -> Result<Vec<CapiObject>, Fault> {
-    let kinds = at.machine_kinds().await?.iter().map(|kind| Objects::of(at.client, kind)).collect();
+async fn machines(connection: Connection<'_>) -> Result<Vec<CapiObject>, Fault> {
+    let kinds = connection
+        .machine_kinds()
+        .await?
+        .iter()
+        .map(|kind| Objects::of(connection.client, kind))
+        .collect();
     views_of(kinds).await
 }
 
-async fn workloads(at: Connection<'_>) -> Result<Workloads, Fault> {
-    let [deployments, sets] = [DEPLOYMENT, STATEFUL_SET].map(|kind| at.in_plane("apps/v1", kind));
+async fn workloads(connection: Connection<'_>) -> Result<Workloads, Fault> {
+    let [deployments, sets] =
+        [DEPLOYMENT, STATEFUL_SET].map(|kind| connection.in_plane("apps/v1", kind));
     let (deployments, sets) = try_join(deployments.list(), sets.list()).await?;
     let etcd = sets.iter().filter(|set| set.name_any() == ETCD);
     let mut owners = etcd.flat_map(DynamicObject::owner_references);
-    let name = &at.all.location.target.name;
+    let name = &connection.shared.location.target.name;
     if let Some(other) = owners.find(|it| it.kind == "HostedControlPlane" && it.name != *name) {
-        return Err(
-            Refusal::NamespaceOfNeighbour { side: at.side, owner: other.name.clone() }.into()
-        );
+        return Err(Refusal::NamespaceOfNeighbour {
+            side: connection.side,
+            owner: other.name.clone(),
+        }
+        .into());
     }
     // The pods come last, so that a workload with no replicas and no pods has really stopped.
-    let pods = at.typed::<Pod>().list(&ListParams::default()).await;
-    let pods = pods.map_err(Fault::api(format!("list pods in {}", at.namespace)))?;
+    let pods = connection.typed::<Pod>().list(&ListParams::default()).await;
+    let pods = pods.map_err(Fault::api(format!("list pods in {}", connection.namespace)))?;
     Ok(Workloads::read(&deployments, &sets, &pods.items))
 }
 
-async fn claims(at: Connection<'_>) -> Result<Vec<Claim>, Fault> {
-    let claims = at.in_plane("v1", "PersistentVolumeClaim").list().await?;
+async fn claims(connection: Connection<'_>) -> Result<Vec<Claim>, Fault> {
+    let claims = connection.in_plane("v1", "PersistentVolumeClaim").list().await?;
     let claims = claims.iter().map(|claim| Claim {
         name: claim.name_any(),
         is_deleted: claim.metadata.deletion_timestamp.is_some(),
@@ -330,14 +378,14 @@ async fn claims(at: Connection<'_>) -> Result<Vec<Claim>, Fault> {
 }
 
 /// The driver names each claim after the volume in the hosted cluster.
-async fn user_volumes(at: Connection<'_>) -> Result<Vec<String>, Fault> {
-    let claims = at.in_plane("v1", "PersistentVolumeClaim").list().await?;
+async fn user_volumes(connection: Connection<'_>) -> Result<Vec<String>, Fault> {
+    let claims = connection.in_plane("v1", "PersistentVolumeClaim").list().await?;
     let names = claims.iter().map(kube::ResourceExt::name_any);
     Ok(names.filter(|name| name.starts_with("pvc-")).collect())
 }
 
-async fn recovery_job(at: Connection<'_>) -> Result<RecoveryJob, Fault> {
-    let job = at.in_plane("batch/v1", "Job").get(RECOVERY_JOB).await?;
+async fn recovery_job(connection: Connection<'_>) -> Result<RecoveryJob, Fault> {
+    let job = connection.in_plane("batch/v1", "Job").get(RECOVERY_JOB).await?;
     if let Some(job) = job.filter(|job| !is_true(job, "Complete") && !is_true(job, "Failed")) {
         if job.data["spec"]["suspend"] != true {
             return Ok(RecoveryJob::Active);
@@ -346,7 +394,7 @@ async fn recovery_job(at: Connection<'_>) -> Result<RecoveryJob, Fault> {
         }
     }
     let of_job = ListParams::default().labels(&format!("job-name={RECOVERY_JOB}"));
-    let pods = at.typed::<Pod>().list(&of_job).await;
+    let pods = connection.typed::<Pod>().list(&of_job).await;
     let pods = pods.map_err(Fault::api(format!("list the pods of Job {RECOVERY_JOB}")))?;
     Ok(if pods.iter().any(runs) { RecoveryJob::Stopping } else { RecoveryJob::Idle })
 }

@@ -17,8 +17,8 @@ use crate::runbooks::data::view::roots::Reconciliation;
 
 const LOG_TARGET: &str = "hcp::runbooks::adapter::pausing";
 
-pub(super) async fn reconciliation(at: Connection<'_>) -> Result<Reconciliation, Fault> {
-    let observed = pause::observe(at.client, &at.all.location.target).await?;
+pub(super) async fn reconciliation(connection: Connection<'_>) -> Result<Reconciliation, Fault> {
+    let observed = pause::observe(connection.client, &connection.shared.location.target).await?;
     Ok(Reconciliation {
         is_paused: is_paused(&observed),
         blocked_by: observed.blocked_by().map(ToString::to_string),
@@ -27,9 +27,9 @@ pub(super) async fn reconciliation(at: Connection<'_>) -> Result<Reconciliation,
 }
 
 /// Returns the reason for which [`pause()`] would refuse.
-pub(super) async fn obstacle(at: Connection<'_>) -> Result<Option<String>, Fault> {
-    let observed = pause::observe(at.client, &at.all.location.target).await?;
-    let request = PauseRequest::new(owner(at)?, PausedUntil::Indefinite);
+pub(super) async fn obstacle(connection: Connection<'_>) -> Result<Option<String>, Fault> {
+    let observed = pause::observe(connection.client, &connection.shared.location.target).await?;
+    let request = PauseRequest::new(owner(connection)?, PausedUntil::Indefinite);
     let pools =
         observed.node_pools.iter().map(|pool| &pool.observed.object).filter(|pool| !pool.deleting);
     let mut objects = std::iter::once(&observed.hosted_cluster.object).chain(pools);
@@ -39,13 +39,13 @@ pub(super) async fn obstacle(at: Connection<'_>) -> Result<Option<String>, Fault
 }
 
 /// Pauses the cluster for this run. Fails with a wait until the operators have confirmed that.
-pub(super) async fn pause(at: Connection<'_>, proof: PauseProof) -> Result<Outcome, Fault> {
-    let target = &at.all.location.target;
-    let mut request = PauseRequest::new(owner(at)?, PausedUntil::Indefinite);
+pub(super) async fn pause(connection: Connection<'_>, proof: PauseProof) -> Result<Outcome, Fault> {
+    let target = &connection.shared.location.target;
+    let mut request = PauseRequest::new(owner(connection)?, PausedUntil::Indefinite);
     request.skips_deleted_pools = true;
-    let paused = pause::pause(at.client, target, &request, || SystemClock.now()).await?;
-    report(at, "pause", &paused.written);
-    let mut observed = pause::observe(at.client, target).await?;
+    let paused = pause::pause(connection.client, target, &request, || SystemClock.now()).await?;
+    report(connection, "pause", &paused.written);
+    let mut observed = pause::observe(connection.client, target).await?;
     let is_blocked = observed.blocked_by().is_some();
     observed.node_pools.retain(|pool| match proof {
         _ if pool.observed.object.deleting => false,
@@ -71,57 +71,59 @@ pub(super) async fn pause(at: Connection<'_>, proof: PauseProof) -> Result<Outco
         .map(Finding::row)
         .map(|gap| format!("  {}: {}; {}", gap.object, gap.message, gap.remedy));
     Err(Fault::Waiting(Wait::PauseUnconfirmed {
-        side: at.side,
+        side: connection.side,
         gaps: lines.collect::<Vec<_>>().join("\n"),
     }))
 }
 
 /// Ends the pause of this run. Fails with a wait until the operators have confirmed that.
-pub(super) async fn unpause(at: Connection<'_>) -> Result<Outcome, Fault> {
-    let target = &at.all.location.target;
-    let unpaused = pause::unpause(at.client, target, &owner(at)?).await?;
-    report(at, "unpause", &unpaused.written);
-    let mut observed = pause::observe(at.client, target).await?;
+pub(super) async fn unpause(connection: Connection<'_>) -> Result<Outcome, Fault> {
+    let target = &connection.shared.location.target;
+    let unpaused = pause::unpause(connection.client, target, &owner(connection)?).await?;
+    report(connection, "unpause", &unpaused.written);
+    let mut observed = pause::observe(connection.client, target).await?;
     if observed.blocked_by().is_some() && !is_paused(&observed) {
-        pass_end_on(at, &observed).await?;
-        observed = pause::observe(at.client, target).await?;
+        pass_end_on(connection, &observed).await?;
+        observed = pause::observe(connection.client, target).await?;
     }
     match observed.still_paused(SystemClock.now()) {
-        Some(problem) => Err(Fault::Waiting(Wait::UnpauseUnconfirmed { side: at.side, problem })),
+        Some(problem) => {
+            Err(Fault::Waiting(Wait::UnpauseUnconfirmed { side: connection.side, problem }))
+        }
         None => Ok(outcome(&unpaused.written)),
     }
 }
 
 /// Unpauses the control plane and Cluster API. The operator of a blocked cluster passes a pause on
 /// to them, but not its end.
-async fn pass_end_on(at: Connection<'_>, observed: &Observed) -> Result<(), Fault> {
+async fn pass_end_on(connection: Connection<'_>, observed: &Observed) -> Result<(), Fault> {
     let Some(plane) = observed.control_plane.as_ref().map(|plane| &plane.object) else {
         return Ok(());
     };
     let until = &observed.hosted_cluster.object.paused_until;
     if plane.paused_until != *until {
-        let planes = at.in_plane(HYPERSHIFT, "HostedControlPlane");
+        let planes = connection.in_plane(HYPERSHIFT, "HostedControlPlane");
         planes.merge(&plane.name, json!({ "spec": { "pausedUntil": until } })).await?;
-        report(at, "unpause", &[plane.describe()]);
+        report(connection, "unpause", &[plane.describe()]);
     }
     // An older operator never pauses the `Cluster`, so a person has.
     let is_operators = observed.operator.is_none_or(|operator| operator.pauses_cluster_api());
     let paused = observed.cluster.as_ref().filter(|cluster| cluster.paused && is_operators);
     if let Some((_, name)) = paused.and_then(|cluster| cluster.name.split_once('/')) {
-        let mut kinds = at.machine_kinds().await?.iter().map(|kind| &kind.resource);
+        let mut kinds = connection.machine_kinds().await?.iter().map(|kind| &kind.resource);
         let served = kinds.find(|kind| kind.group == "cluster.x-k8s.io" && kind.kind == "Cluster");
-        let clusters = at.in_plane(
+        let clusters = connection.in_plane(
             served.map_or("cluster.x-k8s.io/v1beta1", |kind| &kind.api_version),
             "Cluster",
         );
         clusters.merge(name, json!({ "spec": { "paused": false } })).await?;
-        report(at, "unpause", &[format!("Cluster {name}")]);
+        report(connection, "unpause", &[format!("Cluster {name}")]);
     }
     Ok(())
 }
 
-fn owner(at: Connection<'_>) -> Result<PauseOwner, Refusal> {
-    format!("{OWNER_PREFIX}{}", at.run).parse().map_err(|_| Refusal::OtherFormat)
+fn owner(connection: Connection<'_>) -> Result<PauseOwner, Refusal> {
+    format!("{OWNER_PREFIX}{}", connection.run).parse().map_err(|_| Refusal::OtherFormat)
 }
 
 fn is_paused(observed: &Observed) -> bool {
@@ -134,8 +136,8 @@ const fn outcome(written: &[String]) -> Outcome {
 }
 
 /// Logs the writes here, because the engine learns only of the wait that usually follows them.
-fn report(at: Connection<'_>, verb: &str, written: &[String]) {
+fn report(connection: Connection<'_>, verb: &str, written: &[String]) {
     for object in written {
-        tracing::info!(target: LOG_TARGET, side = %at.side, change = %format_args!("{verb} {object}"), "changed");
+        tracing::info!(target: LOG_TARGET, side = %connection.side, change = %format_args!("{verb} {object}"), "changed");
     }
 }

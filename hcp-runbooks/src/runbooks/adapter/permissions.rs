@@ -16,26 +16,32 @@ use crate::runbooks::data::reason::Refusal;
 use crate::runbooks::data::view::object::Collection;
 
 /// Refuses with all requests that the client must not send.
-pub(super) async fn require(at: Connection<'_>, moved: &[Arc<Collection>]) -> Result<(), Fault> {
+pub(super) async fn require(
+    connection: Connection<'_>,
+    moved: &[Arc<Collection>],
+) -> Result<(), Fault> {
     let everything = Request { verb: "*", resource: "*.*".to_owned(), namespace: String::new() };
-    if is_allowed(at.client, &everything).await? {
+    if is_allowed(connection.client, &everything).await? {
         return Ok(());
     }
-    let needed = match at.side {
-        Side::Only => Permissions::to_restore(&at.all.location),
-        Side::Source => Permissions::to_send(&at.all.location, moved.iter().map(Arc::as_ref)),
+    let needed = match connection.side {
+        Side::Only => Permissions::to_restore(&connection.shared.location),
+        Side::Source => {
+            Permissions::to_send(&connection.shared.location, moved.iter().map(Arc::as_ref))
+        }
         Side::Destination => {
-            Permissions::to_receive(&at.all.location, moved.iter().map(Arc::as_ref))
+            Permissions::to_receive(&connection.shared.location, moved.iter().map(Arc::as_ref))
         }
     };
-    require_all(at, needed).await
+    require_all(connection, needed).await
 }
 
 pub(super) async fn require_all(
-    at: Connection<'_>,
+    connection: Connection<'_>,
     Permissions(needed): Permissions,
 ) -> Result<(), Fault> {
-    let questions: Vec<_> = needed.iter().map(|request| is_allowed(at.client, request)).collect();
+    let questions: Vec<_> =
+        needed.iter().map(|request| is_allowed(connection.client, request)).collect();
     let answers = try_join_all(questions).await?;
     let denied: Vec<_> = needed
         .iter()
@@ -55,7 +61,7 @@ pub(super) async fn require_all(
         format!("{} {}", requests[0].verb, joined(resources))
     });
     let denied = by_verb.collect::<Vec<_>>().join(", nor ");
-    Err(Refusal::Permissions { side: at.side, denied, namespaces }.into())
+    Err(Refusal::Permissions { side: connection.side, denied, namespaces }.into())
 }
 
 pub(super) async fn is_allowed(client: &Client, request: &Request) -> Result<bool, Fault> {

@@ -12,15 +12,15 @@ use crate::runbooks::data::error::Fault;
 use crate::runbooks::data::view::object::items;
 use crate::runbooks::data::view::placement::{ManagementNode, MemberVolume, Overdraft, WaitingPod};
 
-pub(super) async fn nodes(at: Connection<'_>) -> Result<Vec<ManagementNode>, Fault> {
-    let nodes = Objects::new(at.client, "", "v1", "Node");
+pub(super) async fn nodes(connection: Connection<'_>) -> Result<Vec<ManagementNode>, Fault> {
+    let nodes = Objects::new(connection.client, "", "v1", "Node");
     nodes.list_with(|node| Some(ManagementNode::read(&node))).await
 }
 
-pub(super) async fn volumes(at: Connection<'_>) -> Result<Vec<MemberVolume>, Fault> {
-    let volumes = Objects::new(at.client, "", "v1", "PersistentVolume");
+pub(super) async fn volumes(connection: Connection<'_>) -> Result<Vec<MemberVolume>, Fault> {
+    let volumes = Objects::new(connection.client, "", "v1", "PersistentVolume");
     let mut found = Vec::new();
-    for claim in at.in_plane("v1", "PersistentVolumeClaim").list().await? {
+    for claim in connection.in_plane("v1", "PersistentVolumeClaim").list().await? {
         if let Some(ordinal) = claim.name_any().strip_prefix("data-etcd-")
             && let Some(name) = claim.data["spec"]["volumeName"].as_str()
             && let Some(volume) = volumes.get(name).await?
@@ -36,8 +36,8 @@ pub(super) async fn volumes(at: Connection<'_>) -> Result<Vec<MemberVolume>, Fau
     Ok(found)
 }
 
-pub(super) async fn overdrafts(at: Connection<'_>) -> Result<Vec<Overdraft>, Fault> {
-    Ok(at
+pub(super) async fn overdrafts(connection: Connection<'_>) -> Result<Vec<Overdraft>, Fault> {
+    Ok(connection
         .in_plane("v1", "ResourceQuota")
         .list()
         .await?
@@ -46,22 +46,22 @@ pub(super) async fn overdrafts(at: Connection<'_>) -> Result<Vec<Overdraft>, Fau
         .collect())
 }
 
-pub(super) async fn waiting_pods(at: Connection<'_>) -> Result<Vec<WaitingPod>, Fault> {
+pub(super) async fn waiting_pods(connection: Connection<'_>) -> Result<Vec<WaitingPod>, Fault> {
     let unscheduled = ListParams::default().fields("spec.nodeName=,status.phase=Pending");
-    let pods = Api::<Pod>::all(at.client.clone());
+    let pods = Api::<Pod>::all(connection.client.clone());
     let found = list_in_pages(&pods, &unscheduled, |pod| WaitingPod::read(&pod)).await;
     found.map_err(Fault::api("list the pending pods of all namespaces"))
 }
 
-pub(super) async fn fence(at: Connection<'_>, name: &str) -> Result<(), Fault> {
-    let nodes = Objects::new(at.client, "", "v1", "Node");
+pub(super) async fn fence(connection: Connection<'_>, name: &str) -> Result<(), Fault> {
+    let nodes = Objects::new(connection.client, "", "v1", "Node");
     let node = nodes.require(name).await?;
     let mut taints = items(&node.data["spec"]["taints"]).to_vec();
     taints.push(json!({ "key": "node.kubernetes.io/out-of-service", "value": "nodeshutdown", "effect": "NoExecute" }));
     nodes.update(&node, json!({ "spec": { "taints": taints } })).await
 }
 
-pub(super) async fn retain(at: Connection<'_>, volume: &str) -> Result<(), Fault> {
+pub(super) async fn retain(connection: Connection<'_>, volume: &str) -> Result<(), Fault> {
     let change = json!({ "spec": { "persistentVolumeReclaimPolicy": "Retain" } });
-    Objects::new(at.client, "", "v1", "PersistentVolume").merge(volume, change).await
+    Objects::new(connection.client, "", "v1", "PersistentVolume").merge(volume, change).await
 }

@@ -16,19 +16,22 @@ use crate::runbooks::data::view::object::MANAGER;
 use crate::runbooks::data::view::workloads::{ETCD, PREPARER, PREPARES, RESTORE};
 
 pub(super) async fn start(
-    at: Connection<'_>,
+    connection: Connection<'_>,
     script: &ScriptArguments,
     members: &[String],
 ) -> Result<Outcome, Fault> {
-    let set = at.etcd_set().await?;
-    let owners = side_pod::owners(at).await?;
+    let set = connection.etcd_set().await?;
+    let owners = side_pod::owners(connection).await?;
     for member in members {
         let name = format!("{PREPARER}-{member}");
         let metadata = json!({ "name": name, "ownerReferences": owners, "annotations": { PREPARES: script.identity() } });
         let mut pod = pod(&set, metadata, script, member)
-            .ok_or(Refusal::NoEtcdContainer { side: at.side })?;
-        side_pod::mount_volume(at, &mut pod, member).await?;
-        match at.typed::<Pod>().patch(&name, &PatchParams::apply(MANAGER), &Patch::Apply(pod)).await
+            .ok_or(Refusal::NoEtcdContainer { side: connection.side })?;
+        side_pod::mount_volume(connection, &mut pod, member).await?;
+        match connection
+            .typed::<Pod>()
+            .patch(&name, &PatchParams::apply(MANAGER), &Patch::Apply(pod))
+            .await
         {
             // A quota, a policy or a webhook.
             Err(kube::Error::Api(status)) if matches!(status.code, 400 | 403 | 422) => {
@@ -40,10 +43,10 @@ pub(super) async fn start(
     Ok(Outcome::Changed)
 }
 
-pub(super) async fn swap(at: Connection<'_>, pods: &[String]) -> Result<(), Fault> {
+pub(super) async fn swap(connection: Connection<'_>, pods: &[String]) -> Result<(), Fault> {
     let script = format!("part=swap\n{RESTORE_SCRIPT}");
     let swaps: Vec<_> =
-        pods.iter().map(|pod| Container { at, pod, name: ETCD }.ask(&script)).collect();
+        pods.iter().map(|pod| Container { connection, pod, name: ETCD }.ask(&script)).collect();
     try_join_all(swaps).await.map(drop)
 }
 

@@ -26,18 +26,23 @@ const START_TIMEOUT: Duration = Duration::from_secs(2 * 60);
 
 /// Reads the volume of a member, and downloads its snapshot if a file is given.
 pub(crate) async fn read(
-    at: Connection<'_>,
+    connection: Connection<'_>,
     member: &str,
     file: Option<&Path>,
 ) -> Result<MemberData, Fault> {
-    if at.in_plane("v1", "PersistentVolumeClaim").get(&format!("data-{member}")).await?.is_none() {
+    if connection
+        .in_plane("v1", "PersistentVolumeClaim")
+        .get(&format!("data-{member}"))
+        .await?
+        .is_none()
+    {
         return Ok(MemberData::Unreadable { cause: "it has no volume".to_owned() });
     }
     let pod = &format!("{READER}-{member}");
-    let container = Container { at, pod, name: ETCD };
-    side_pod::delete(at, pod).await?;
+    let container = Container { connection, pod, name: ETCD };
+    side_pod::delete(connection, pod).await?;
     let result = async {
-        start(at, pod, member).await?;
+        start(connection, pod, member).await?;
         let data = report(container).await?;
         if let (Some(file), Some(_)) = (file, data.revision()) {
             let mut file = File::create(file).await.map_err(Fault::etcd)?;
@@ -46,16 +51,16 @@ pub(crate) async fn read(
         Ok(data)
     }
     .await;
-    let removed = side_pod::delete(at, pod).await;
+    let removed = side_pod::delete(connection, pod).await;
     result.and_then(|data| removed.map(|()| data))
 }
 
-async fn start(at: Connection<'_>, name: &str, member: &str) -> Result<(), Fault> {
-    let set = at.etcd_set().await?;
+async fn start(connection: Connection<'_>, name: &str, member: &str) -> Result<(), Fault> {
+    let set = connection.etcd_set().await?;
     let pod =
         side_pod::like_etcd(&set, json!({ "name": name }), READER, include_str!("read_volume.sh"));
-    let mut pod = pod.ok_or(Refusal::NoEtcdContainer { side: at.side })?;
-    side_pod::mount_volume(at, &mut pod, member).await?;
+    let mut pod = pod.ok_or(Refusal::NoEtcdContainer { side: connection.side })?;
+    side_pod::mount_volume(connection, &mut pod, member).await?;
     let spec = &mut pod["spec"];
     spec["activeDeadlineSeconds"] = STEP_TIMEOUT.as_secs().into();
     let container = &mut spec["containers"][0];
@@ -70,19 +75,24 @@ async fn start(at: Connection<'_>, name: &str, member: &str) -> Result<(), Fault
         .and_then(|variable| variable["value"].as_str());
     container["env"] =
         json!([{ "name": "READER_DATA", "value": directory.unwrap_or("/var/lib/data") }]);
-    let created =
-        at.typed::<Pod>().patch(name, &PatchParams::apply(MANAGER), &Patch::Apply(pod)).await;
-    created.map(drop).map_err(Fault::api(format!("start pod {}/{name}", at.namespace)))
+    let created = connection
+        .typed::<Pod>()
+        .patch(name, &PatchParams::apply(MANAGER), &Patch::Apply(pod))
+        .await;
+    created.map(drop).map_err(Fault::api(format!("start pod {}/{name}", connection.namespace)))
 }
 
 /// Waits for the result of the script.
 async fn report(container: Container<'_>) -> Result<MemberData, Fault> {
-    let Container { at, pod: name, .. } = container;
+    let Container { connection, pod: name, .. } = container;
     let mut last_answer = Instant::now();
     loop {
         sleep(POLL_INTERVAL).await;
-        let pod =
-            at.typed::<Pod>().get(name).await.map_err(Fault::api(format!("read pod {name}")))?;
+        let pod = connection
+            .typed::<Pod>()
+            .get(name)
+            .await
+            .map_err(Fault::api(format!("read pod {name}")))?;
         let is_late = last_answer.elapsed() > START_TIMEOUT;
         match phase(&pod) {
             "Failed" | "Succeeded" => {

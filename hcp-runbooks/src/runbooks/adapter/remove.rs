@@ -31,27 +31,27 @@ const FINALIZED: [(&str, &str); 6] = [
     ("v1", "Secret"),
 ];
 
-pub(super) async fn objects(at: Connection<'_>, removal: &Removal) -> Result<(), Fault> {
+pub(super) async fn objects(connection: Connection<'_>, removal: &Removal) -> Result<(), Fault> {
     for id in &removal.kept {
-        let collection = at.collection_of(id);
+        let collection = connection.collection_of(id);
         let Some(kept) = collection.get(&id.name).await? else { continue };
         let mut owners = kept.owner_references().to_vec();
         owners.retain(|owner| removal.objects.iter().all(|removed| removed.uid != owner.uid));
         collection.update(&kept, json!({ "metadata": { "ownerReferences": owners } })).await?;
     }
     for id in &removal.objects {
-        at.collection_of(id).forget(&id.name, &id.uid).await?;
+        connection.collection_of(id).forget(&id.name, &id.uid).await?;
     }
     Ok(())
 }
 
-pub(super) async fn side(at: Connection<'_>, removal: &Removal) -> Result<(), Fault> {
-    mark_namespace(at, REMOVED).await?;
-    objects(at, removal).await?;
+pub(super) async fn side(connection: Connection<'_>, removal: &Removal) -> Result<(), Fault> {
+    mark_namespace(connection, REMOVED).await?;
+    objects(connection, removal).await?;
     // The operator on the other side replaces the endpoints in the network of the nodes. What
     // belongs to this side goes with the namespace.
     for (api_version, kind) in FINALIZED {
-        let collection = at.in_plane(api_version, kind);
+        let collection = connection.in_plane(api_version, kind);
         // A role need not know other platforms. The wait for the namespace names what is left.
         for object in unless_forbidden(collection.list().await)?.unwrap_or_default() {
             let mut finalizers = object.finalizers().to_vec();
@@ -67,21 +67,24 @@ pub(super) async fn side(at: Connection<'_>, removal: &Removal) -> Result<(), Fa
 }
 
 /// Writes the id of the run into an annotation of the control-plane namespace.
-pub(super) async fn mark_namespace(at: Connection<'_>, key: &str) -> Result<(), Fault> {
-    let ours = Patch::Merge(json!({ "metadata": { "annotations": { key: at.run } } }));
-    let marked = at.namespaces().patch(at.namespace, &PatchParams::default(), &ours).await;
-    marked.map(drop).map_err(Fault::api(format!("annotate namespace {}", at.namespace)))
+pub(super) async fn mark_namespace(connection: Connection<'_>, key: &str) -> Result<(), Fault> {
+    let ours = Patch::Merge(json!({ "metadata": { "annotations": { key: connection.run } } }));
+    let marked =
+        connection.namespaces().patch(connection.namespace, &PatchParams::default(), &ours).await;
+    marked.map(drop).map_err(Fault::api(format!("annotate namespace {}", connection.namespace)))
 }
 
 /// Deletes the control-plane namespace, and waits until it is gone. Another one of its name stays.
-pub(super) async fn namespace(at: Connection<'_>, uid: &str) -> Result<(), Fault> {
+pub(super) async fn namespace(connection: Connection<'_>, uid: &str) -> Result<(), Fault> {
     let begun = Instant::now();
     loop {
-        match delete_namespace(at, uid).await {
+        match delete_namespace(connection, uid).await {
             Ok(None) => return Ok(()),
-            _ if begun.elapsed() <= STALL_TIMEOUT => at.all.process.rest().await,
+            _ if begun.elapsed() <= STALL_TIMEOUT => connection.shared.process.rest().await,
             Err(error) => {
-                return Err(Fault::api(format!("delete namespace {}", at.namespace))(error));
+                return Err(Fault::api(format!("delete namespace {}", connection.namespace))(
+                    error,
+                ));
             }
             Ok(Some(left)) => {
                 let conditions =
@@ -89,19 +92,25 @@ pub(super) async fn namespace(at: Connection<'_>, uid: &str) -> Result<(), Fault
                 let open = conditions.into_iter().filter(|condition| condition.status == "True");
                 let conditions =
                     open.filter_map(|condition| condition.message).collect::<Vec<_>>().join("; ");
-                let wait = Wait::NamespaceRemains { side: at.side, conditions };
+                let wait = Wait::NamespaceRemains { side: connection.side, conditions };
                 return Err(Fault::Stuck("delete the old control-plane namespace", wait));
             }
         }
     }
 }
 
-async fn delete_namespace(at: Connection<'_>, uid: &str) -> kube::Result<Option<Namespace>> {
-    let found = at.namespaces().get_opt(at.namespace).await?;
+async fn delete_namespace(
+    connection: Connection<'_>,
+    uid: &str,
+) -> kube::Result<Option<Namespace>> {
+    let found = connection.namespaces().get_opt(connection.namespace).await?;
     let found = found.filter(|found| found.metadata.uid.as_deref() == Some(uid));
     if found.as_ref().is_some_and(|found| found.metadata.deletion_timestamp.is_none()) {
         let this = Preconditions { uid: Some(uid.to_owned()), resource_version: None };
-        at.namespaces().delete(at.namespace, &DeleteParams::default().preconditions(this)).await?;
+        connection
+            .namespaces()
+            .delete(connection.namespace, &DeleteParams::default().preconditions(this))
+            .await?;
     }
     Ok(found)
 }

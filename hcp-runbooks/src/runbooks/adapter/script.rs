@@ -28,11 +28,11 @@ const SCRATCH: &str = "hcp-restore-scratch";
 
 /// Adds the script to the template of etcd, or removes it. etcd must still be stopped.
 pub(super) async fn set(
-    at: Connection<'_>,
+    connection: Connection<'_>,
     arguments: Option<&ScriptArguments>,
 ) -> Result<(), Fault> {
-    let side = at.side;
-    let set = at.etcd_set().await?;
+    let side = connection.side;
+    let set = connection.etcd_set().await?;
     if set.data["spec"]["replicas"] != 0 {
         return Err(Fault::Waiting(Wait::ChangeReverted { side, change: "stop etcd".to_owned() }));
     }
@@ -42,49 +42,55 @@ pub(super) async fn set(
         }
         None => without_restore(&set),
     };
-    at.in_plane("apps/v1", STATEFUL_SET).update(&set, template).await
+    connection.in_plane("apps/v1", STATEFUL_SET).update(&set, template).await
 }
 
 /// Asks the API server if it would accept the script. Changes nothing.
-pub(super) async fn try_add(at: Connection<'_>, backup: &Arc<Backup>) -> Result<(), Fault> {
+pub(super) async fn try_add(connection: Connection<'_>, backup: &Arc<Backup>) -> Result<(), Fault> {
     let arguments = ScriptArguments {
         directory: "trial".to_owned(),
         backup: backup.clone(),
         revision: backup.revision,
         undo: false,
     };
-    let template = with_restore(&at.etcd_set().await?, &arguments);
-    let template = Patch::Merge(template.ok_or(Refusal::NoEtcdContainer { side: at.side })?);
-    let sets = at.in_plane("apps/v1", STATEFUL_SET).api;
+    let template = with_restore(&connection.etcd_set().await?, &arguments);
+    let template =
+        Patch::Merge(template.ok_or(Refusal::NoEtcdContainer { side: connection.side })?);
+    let sets = connection.in_plane("apps/v1", STATEFUL_SET).api;
     let tried = sets.patch(ETCD, &PatchParams::default().dry_run(), &template).await;
-    let what = format!("add an init container to StatefulSet {}/{ETCD}", at.namespace);
+    let what = format!("add an init container to StatefulSet {}/{ETCD}", connection.namespace);
     tried.map(drop).map_err(Fault::api(what))
 }
 
 /// Tells the pods where they get the backup.
-pub(super) async fn renew_url(at: Connection<'_>, backup: &Backup) -> Result<(), Fault> {
-    write_url(at, json!({ "name": RESTORE }), backup, URL_LIFETIME).await?;
-    *at.memory.url_written.lock().await = Some(Instant::now());
+pub(super) async fn renew_url(connection: Connection<'_>, backup: &Backup) -> Result<(), Fault> {
+    write_url(connection, json!({ "name": RESTORE }), backup, URL_LIFETIME).await?;
+    *connection.memory.url_written.lock().await = Some(Instant::now());
     Ok(())
 }
 
-pub(super) async fn url_is_fresh(at: Connection<'_>) -> bool {
-    at.memory.url_written.lock().await.is_some_and(|written| written.elapsed() < URL_RENEWAL)
+pub(super) async fn url_is_fresh(connection: Connection<'_>) -> bool {
+    connection
+        .memory
+        .url_written
+        .lock()
+        .await
+        .is_some_and(|written| written.elapsed() < URL_RENEWAL)
 }
 
 /// Returns the URL of the backup, or `None` if it goes through the API server.
 pub(super) async fn url(
-    at: Connection<'_>,
+    connection: Connection<'_>,
     backup: &Backup,
     lifetime: Duration,
 ) -> Result<Option<hcp_etcd::Secret>, Fault> {
-    if at.all.options.delivery != Delivery::ApiServer && backup.is_plain() {
-        match at.all.store.presigned_url(backup, lifetime).await {
+    if connection.shared.options.delivery != Delivery::ApiServer && backup.is_plain() {
+        match connection.shared.store.presigned_url(backup, lifetime).await {
             Err(BackupError::Config(_)) => {}
             signed => return Ok(Some(signed?)),
         }
     }
-    if at.all.options.delivery == Delivery::PresignedUrl {
+    if connection.shared.options.delivery == Delivery::PresignedUrl {
         Err(Refusal::NoUrl.into())
     } else {
         Ok(None)
@@ -93,13 +99,13 @@ pub(super) async fn url(
 
 /// Writes a Secret with the settings that `curl` needs for the backup. They are empty if it has no URL.
 pub(super) async fn write_url(
-    at: Connection<'_>,
+    connection: Connection<'_>,
     metadata: Value,
     backup: &Backup,
     lifetime: Duration,
 ) -> Result<(), Fault> {
-    let url = url(at, backup, lifetime).await?;
-    let ca = at.all.options.store_ca.as_deref();
+    let url = url(connection, backup, lifetime).await?;
+    let ca = connection.shared.options.store_ca.as_deref();
     if ca.is_some_and(|ca| !ca.contains("-----BEGIN ")) {
         return Err(Refusal::NotPem.into());
     }
@@ -111,7 +117,7 @@ pub(super) async fn write_url(
     });
     let name = metadata["name"].as_str().unwrap_or_default();
     let ours = PatchParams::apply(MANAGER).force();
-    let written = at.typed::<Secret>().patch(name, &ours, &Patch::Apply(secret)).await;
+    let written = connection.typed::<Secret>().patch(name, &ours, &Patch::Apply(secret)).await;
     written.map(drop).map_err(Fault::api(format!("write Secret {name}")))
 }
 

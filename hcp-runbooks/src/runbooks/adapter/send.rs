@@ -50,11 +50,12 @@ impl Need {
 }
 
 pub(super) async fn to_pods(
-    at: Connection<'_>,
+    connection: Connection<'_>,
     backup: &Backup,
     pods: &[String],
 ) -> Result<Outcome, Fault> {
-    let containers: Vec<_> = pods.iter().map(|pod| Container { at, pod, name: RESTORE }).collect();
+    let containers: Vec<_> =
+        pods.iter().map(|pod| Container { connection, pod, name: RESTORE }).collect();
     let questions: Vec<_> =
         containers.iter().map(|container| need_of(*container, backup)).collect();
     // Pods with the same need share one download and one compression.
@@ -103,7 +104,8 @@ async fn to_group(group: &[Container<'_>], need: Need, backup: &Backup) -> Resul
         })
         .unzip();
     let (first, (mut writer, reader)) = (group[0], duplex(BUFFER));
-    let reading = async move { Ok(first.at.all.store.copy_to(backup, &mut writer).await?) };
+    let reading =
+        async move { Ok(first.connection.shared.store.copy_to(backup, &mut writer).await?) };
     let dealing = deal(reader, need, body, queues).map_err(|error| first.failed(error));
     let (dealt, uploaded) = join(try_join(reading, dealing), join_all(uploads)).await;
     let trailer = match dealt {
@@ -166,7 +168,7 @@ async fn deal(
 /// Returns `false` if the script has just ended. The kubelet reports that a moment later.
 async fn still_runs(container: Container<'_>) -> Result<bool, Fault> {
     tokio::time::sleep(2 * POLL_INTERVAL).await;
-    let pod = container.at.in_plane("v1", "Pod").get(container.pod).await?;
+    let pod = container.connection.in_plane("v1", "Pod").get(container.pod).await?;
     let mut scripts =
         pod.iter().flat_map(|pod| items(&pod.data["status"]["initContainerStatuses"]));
     Ok(scripts.any(|script| script["name"] == RESTORE && script["state"]["running"].is_object()))

@@ -51,12 +51,12 @@ pub(super) fn like_etcd(
 
 /// Gives a pod of [`like_etcd`] the volume of a member. A volume can be mounted twice, but only on one node.
 pub(super) async fn mount_volume(
-    at: Connection<'_>,
+    connection: Connection<'_>,
     pod: &mut Value,
     member: &str,
 ) -> Result<(), Fault> {
     let spec = &mut pod["spec"];
-    let running = at.in_plane("v1", "Pod").get(member).await?;
+    let running = connection.in_plane("v1", "Pod").get(member).await?;
     if let Some(node) = running.as_ref().and_then(|pod| pod.data["spec"]["nodeName"].as_str()) {
         // Unlike `nodeName`, this lets the scheduler make room on a full node.
         let name = json!({ "key": "metadata.name", "operator": "In", "values": [node] });
@@ -79,26 +79,26 @@ pub(super) fn named<'a>(list: &'a mut Value, name: &'a str) -> impl Iterator<Ite
 }
 
 /// Returns the run's Lease as an owner. If this process is killed, Kubernetes deletes a helper with the Lease.
-pub(super) async fn owners(at: Connection<'_>) -> Result<Value, Fault> {
-    let leases = at.leases();
+pub(super) async fn owners(connection: Connection<'_>) -> Result<Value, Fault> {
+    let leases = connection.leases();
     let owner = leases.get(JOURNAL_LEASE).await?.map(|lease| {
         json!({ "apiVersion": leases.collection.resource.api_version, "kind": "Lease", "name": JOURNAL_LEASE, "uid": lease.uid() })
     });
     Ok(owner.into_iter().collect())
 }
 
-pub(super) async fn delete(at: Connection<'_>, name: &str) -> Result<(), Fault> {
-    delete_within(at, name, Some(0)).await
+pub(super) async fn delete(connection: Connection<'_>, name: &str) -> Result<(), Fault> {
+    delete_within(connection, name, Some(0)).await
 }
 
 /// Deletes a pod with this grace period in seconds, or else with its own.
 pub(super) async fn delete_within(
-    at: Connection<'_>,
+    connection: Connection<'_>,
     name: &str,
     grace_period_seconds: Option<u32>,
 ) -> Result<(), Fault> {
     let options = DeleteParams { grace_period_seconds, ..DeleteParams::default() };
-    match at.typed::<Pod>().delete(name, &options).await {
+    match connection.typed::<Pod>().delete(name, &options).await {
         Err(kube::Error::Api(status)) if status.code == 404 => Ok(()),
         deleted => deleted.map(drop).map_err(Fault::api(format!("delete pod {name}"))),
     }

@@ -11,12 +11,12 @@ use crate::runbooks::data::view::site::{FORMAT, OperatorFlags, SiteRecord};
 use crate::runbooks::data::view::workloads::{DEPLOYMENT, Workload};
 
 /// A role for one cluster's backups may lack these permissions. A plan names what is unknown.
-pub(super) async fn record(at: Connection<'_>) -> Result<SiteRecord, Fault> {
-    if let Some(saved) = &at.memory.saved_record {
+pub(super) async fn record(connection: Connection<'_>) -> Result<SiteRecord, Fault> {
+    if let Some(saved) = &connection.memory.saved_record {
         return Ok(saved.clone());
     }
-    let system = Objects::new(at.client, "", "v1", "Namespace").get("kube-system").await;
-    let operators = Objects::new(at.client, OPERATOR_NAMESPACE, "apps/v1", DEPLOYMENT);
+    let system = Objects::new(connection.client, "", "v1", "Namespace").get("kube-system").await;
+    let operators = Objects::new(connection.client, OPERATOR_NAMESPACE, "apps/v1", DEPLOYMENT);
     let operator = unless_forbidden(operators.get("operator").await)?.flatten();
     let if_broken = |object: DynamicObject| {
         let deployment = Workload::read(DEPLOYMENT, &object, &[]);
@@ -26,12 +26,13 @@ pub(super) async fn record(at: Connection<'_>) -> Result<SiteRecord, Fault> {
         format: FORMAT,
         identity: unless_forbidden(system)?.flatten().and_then(|system| system.uid()),
         operator: operator.as_ref().map(OperatorFlags::read),
-        broken_parts: at.in_plane("apps/v1", DEPLOYMENT).list_with(if_broken).await?,
+        broken_parts: connection.in_plane("apps/v1", DEPLOYMENT).list_with(if_broken).await?,
     })
 }
 
-pub(super) async fn has_default_class(at: Connection<'_>) -> Result<bool, Fault> {
-    let classes = Objects::new(at.client, "", "storage.k8s.io/v1", "StorageClass").list().await?;
+pub(super) async fn has_default_class(connection: Connection<'_>) -> Result<bool, Fault> {
+    let classes =
+        Objects::new(connection.client, "", "storage.k8s.io/v1", "StorageClass").list().await?;
     let mut annotations = classes.iter().flat_map(DynamicObject::annotations);
     Ok(annotations.any(|(key, value)| key.ends_with("/is-default-class") && value == "true"))
 }

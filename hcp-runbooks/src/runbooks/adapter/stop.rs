@@ -16,13 +16,19 @@ use crate::runbooks::data::view::workloads::{DEPLOYMENT, STOPPED_AT, STOPPED_REP
 
 const LOG_TARGET: &str = "hcp::runbooks::adapter::stop";
 
-pub(super) async fn scale_all(at: Connection<'_>, workloads: &[Scale]) -> Result<(), Fault> {
-    let requests: Vec<_> = workloads.iter().map(|workload| scale(at, workload)).collect();
+pub(super) async fn scale_all(
+    connection: Connection<'_>,
+    workloads: &[Scale],
+) -> Result<(), Fault> {
+    let requests: Vec<_> = workloads.iter().map(|workload| scale(connection, workload)).collect();
     try_join_all(requests).await.map(drop)
 }
 
-async fn scale(at: Connection<'_>, Scale { kind, name, replicas }: &Scale) -> Result<(), Fault> {
-    let workloads = at.in_plane("apps/v1", kind);
+async fn scale(
+    connection: Connection<'_>,
+    Scale { kind, name, replicas }: &Scale,
+) -> Result<(), Fault> {
+    let workloads = connection.in_plane("apps/v1", kind);
     let Some(workload) = workloads.get(name).await? else { return Ok(()) };
     if workload.data["spec"]["replicas"] == *replicas {
         return Ok(());
@@ -33,11 +39,11 @@ async fn scale(at: Connection<'_>, Scale { kind, name, replicas }: &Scale) -> Re
 /// Sends all requests at once. If ours were the second deletion, a kubelet might ignore its shorter
 /// grace period.
 pub(super) async fn kill_servers(
-    at: Connection<'_>,
+    connection: Connection<'_>,
     servers: &[Scale],
     pods: &[String],
 ) -> Result<(), Fault> {
-    let deployments = at.in_plane("apps/v1", DEPLOYMENT);
+    let deployments = connection.in_plane("apps/v1", DEPLOYMENT);
     let reads: Vec<_> = servers.iter().map(|server| deployments.get(&server.name)).collect();
     let found = try_join_all(reads).await?;
     let running = found.iter().flatten().filter(|server| server.data["spec"]["replicas"] != 0);
@@ -50,14 +56,14 @@ pub(super) async fn kill_servers(
         .filter(|server| is_settled(server))
         .map(DynamicObject::name_any)
         .collect();
-    let retired = retire_replica_sets(at, pods, &settled).await?;
+    let retired = retire_replica_sets(connection, pods, &settled).await?;
     // With 0, the API server would remove a pod before its process has ended.
-    let killed = try_join(try_join_all(stops), delete_pods(at, pods, Some(1))).await;
+    let killed = try_join(try_join_all(stops), delete_pods(connection, pods, Some(1))).await;
     for name in retired {
         // A stalled garbage collector must not keep the Deployment from making a new ReplicaSet.
         // Usually, it has been faster, so this fails.
         let release = json!({ "metadata": { "$deleteFromPrimitiveList/finalizers": ["orphan"] } });
-        let sets = at.in_plane("apps/v1", "ReplicaSet").api;
+        let sets = connection.in_plane("apps/v1", "ReplicaSet").api;
         let _ = sets.patch(&name, &PatchParams::default(), &Patch::Strategic(release)).await;
     }
     killed.map(drop)
@@ -77,18 +83,18 @@ fn is_settled(deployment: &DynamicObject) -> bool {
 /// Such a set learns of a scale-down later than of a deleted pod, and would replace that pod. Its
 /// Deployment creates it again, with the replicas that it has then.
 async fn retire_replica_sets(
-    at: Connection<'_>,
+    connection: Connection<'_>,
     pods: &[String],
     settled: &[String],
 ) -> Result<Vec<String>, Fault> {
-    let all = at.in_plane("v1", "Pod").metas().await?;
+    let all = connection.in_plane("v1", "Pod").metas().await?;
     let running = all.into_iter().filter(|pod| !pod.is_deleted && pods.contains(&pod.id.name));
     let owners = running.flat_map(|pod| pod.owners).filter(|owner| owner.kind == "ReplicaSet");
     let returns = |set: &String| {
         set.rsplit_once('-').is_some_and(|(owner, _)| settled.iter().any(|name| name == owner))
     };
     let names: BTreeSet<_> = owners.map(|owner| owner.name).filter(returns).collect();
-    let sets = &at.in_plane("apps/v1", "ReplicaSet").api;
+    let sets = &connection.in_plane("apps/v1", "ReplicaSet").api;
     let retire = |name: String| async move {
         let deleted = sets.delete(&name, &DeleteParams::orphan()).await;
         // The stop works without this permission. It then also has to kill the replacements.
@@ -108,10 +114,11 @@ fn scaled(workload: &DynamicObject, replicas: i32) -> Value {
 }
 
 pub(super) async fn delete_pods(
-    at: Connection<'_>,
+    connection: Connection<'_>,
     pods: &[String],
     grace: Option<u32>,
 ) -> Result<(), Fault> {
-    let requests: Vec<_> = pods.iter().map(|pod| side_pod::delete_within(at, pod, grace)).collect();
+    let requests: Vec<_> =
+        pods.iter().map(|pod| side_pod::delete_within(connection, pod, grace)).collect();
     try_join_all(requests).await.map(drop)
 }

@@ -11,8 +11,8 @@ use crate::runbooks::data::error::Fault;
 use crate::runbooks::data::reason::Refusal;
 use crate::runbooks::data::view::survivors::MemberData;
 
-pub(crate) async fn back_up(at: Connection<'_>, member: &str) -> Result<Backup, Fault> {
-    let client = at.etcd().await?;
+pub(crate) async fn back_up(connection: Connection<'_>, member: &str) -> Result<Backup, Fault> {
+    let client = connection.etcd().await?;
     let members = client.observe(Depth::Status).await.members;
     let unreadable = |cause| Refusal::MemberUnreadable { member: member.to_owned(), cause };
     let Some(found) = members.iter().find(|found| found.name.as_str() == member) else {
@@ -22,7 +22,7 @@ pub(crate) async fn back_up(at: Connection<'_>, member: &str) -> Result<Backup, 
         ))
         .into());
     };
-    let scratch = at.all.store.scratch()?;
+    let scratch = connection.shared.store.scratch()?;
     let file = scratch.path().join("survivor.db");
     let mut options = ImportOptions::default();
     options.member = Some(found.name.clone());
@@ -34,8 +34,10 @@ pub(crate) async fn back_up(at: Connection<'_>, member: &str) -> Result<Backup, 
         options.cluster_id = Some(status.cluster_id);
         options.etcd_version = Some(status.version.clone());
         client.snapshot(&found.name, status.cluster_id, &file).await.map_err(Fault::etcd)?;
-    } else if let MemberData::Unreadable { cause } = reader::read(at, member, Some(&file)).await? {
+    } else if let MemberData::Unreadable { cause } =
+        reader::read(connection, member, Some(&file)).await?
+    {
         return Err(unreadable(cause).into());
     }
-    Ok(at.all.store.import(&at.cluster_name(), &file, &options).await?)
+    Ok(connection.shared.store.import(&connection.cluster_name(), &file, &options).await?)
 }

@@ -10,7 +10,7 @@ use serde_json::{from_value, json};
 use super::connection::Connections;
 use super::objects::Objects;
 use super::script;
-use crate::runbooks::data::decision::{Decision, Site};
+use crate::runbooks::data::decision::{Decision, SideReader};
 use crate::runbooks::data::effect::Effect;
 use crate::runbooks::data::location::Side;
 use crate::runbooks::data::timing::STALL_TIMEOUT;
@@ -40,12 +40,12 @@ async fn effects_do_no_harm_on_a_real_server() {
 }
 
 /// Makes one attempt. Returns the id of its reason, or nothing if it is done.
-async fn verdict(client: &Client, decide: fn(Site<'_>) -> Decision) -> &'static str {
+async fn verdict(client: &Client, decide: fn(SideReader<'_>) -> Decision) -> &'static str {
     let directory = tempfile::tempdir().unwrap();
     let connections =
         Connections::new(&[client], location(), &BackupStore::directory(directory.path()).unwrap());
     let result =
-        attempt(&connections, "test", |views, now| decide(views.site(Side::Only, now))).await;
+        attempt(&connections, "test", |views, now| decide(views.reader(Side::Only, now))).await;
     result.err().map_or("", |fault| fault.describe(&location()).reasons[0].id)
 }
 
@@ -88,7 +88,8 @@ async fn a_process_that_wakes_up_late_leaves_a_new_namespace_alone(client: &Clie
     let mut faults = Some(KubeFault::After(Harm::Lost));
     let (unreliable, _) = faulty_client(client, move |_| faults.take());
     assert_eq!(
-        verdict(&unreliable, |site| site.apply(Effect::DeleteNamespace("older".to_owned()))).await,
+        verdict(&unreliable, |reader| reader.apply(Effect::DeleteNamespace("older".to_owned())))
+            .await,
         ""
     );
     let namespaces = Api::<k8s_openapi::api::core::v1::Namespace>::all(client.clone());
@@ -161,11 +162,11 @@ async fn a_url_is_renewed_before_temporary_credentials_end(client: &Client) {
     let s3 = hcp_testkit::S3Server::start().await.unwrap();
     let connections =
         Connections::new(&[client], location(), &BackupStore::s3(s3.config()).unwrap());
-    let at = connections.to(Side::Only, "test");
-    script::renew_url(at, &backup(1)).await.unwrap();
-    assert!(script::url_is_fresh(at).await);
+    let connection = connections.to(Side::Only, "test");
+    script::renew_url(connection, &backup(1)).await.unwrap();
+    assert!(script::url_is_fresh(connection).await);
     tokio::time::pause();
     tokio::time::advance(std::time::Duration::from_secs(2 * 60)).await;
     tokio::time::resume();
-    assert!(!script::url_is_fresh(at).await);
+    assert!(!script::url_is_fresh(connection).await);
 }

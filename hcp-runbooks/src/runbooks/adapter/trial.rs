@@ -38,27 +38,28 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
 const LIFETIME: Duration = Duration::from_secs(15 * 60);
 
 /// Refuses if a pod of etcd could not get this backup, or if this process could not reach such a pod.
-pub(super) async fn run(at: Connection<'_>, backup: &Backup) -> Result<(), Fault> {
-    let pods = at.typed::<Pod>();
+pub(super) async fn run(connection: Connection<'_>, backup: &Backup) -> Result<(), Fault> {
+    let pods = connection.typed::<Pod>();
     let result = async {
-        start(at, &pods, backup).await?;
-        wait(at, &pods).await?;
-        try_sending(at, backup).await
+        start(connection, &pods, backup).await?;
+        wait(connection, &pods).await?;
+        try_sending(connection, backup).await
     };
     let result = result.await;
-    let removed = at
+    let removed = connection
         .in_plane("v1", "Secret")
         .delete(TRIAL, None)
         .await
-        .and(side_pod::delete(at, TRIAL).await);
+        .and(side_pod::delete(connection, TRIAL).await);
     result.and(removed)
 }
 
 /// Creates the pod, unless a killed process has left one that tries the same.
-async fn start(at: Connection<'_>, pods: &Api<Pod>, backup: &Backup) -> Result<(), Fault> {
-    let failed = || Fault::api(format!("start pod {}/{TRIAL}", at.namespace));
-    let RunOptions { store_ca, delivery, .. } = &at.all.options;
-    let settings = format!("{} {:?} {store_ca:?} {delivery:?}", backup.file, at.all.store);
+async fn start(connection: Connection<'_>, pods: &Api<Pod>, backup: &Backup) -> Result<(), Fault> {
+    let failed = || Fault::api(format!("start pod {}/{TRIAL}", connection.namespace));
+    let RunOptions { store_ca, delivery, .. } = &connection.shared.options;
+    let settings =
+        format!("{} {:?} {store_ca:?} {delivery:?}", backup.file, connection.shared.store);
     let settings = format!("{:x?}", &Sha256::digest(settings)[..8]);
     match pods.get_opt(TRIAL).await.map_err(failed())? {
         Some(pod)
@@ -66,36 +67,36 @@ async fn start(at: Connection<'_>, pods: &Api<Pod>, backup: &Backup) -> Result<(
         {
             return Ok(());
         }
-        Some(_) => side_pod::delete(at, TRIAL).await?,
+        Some(_) => side_pod::delete(connection, TRIAL).await?,
         None => {}
     }
-    let owners = side_pod::owners(at).await?;
+    let owners = side_pod::owners(connection).await?;
     let metadata =
         json!({ "name": TRIAL, "ownerReferences": owners, "annotations": { TRIES: settings } });
-    write_url(at, metadata.clone(), backup, LIFETIME).await?;
-    let pod = pod(&at.etcd_set().await?, metadata, backup)
-        .ok_or(Refusal::NoEtcdContainer { side: at.side })?;
+    write_url(connection, metadata.clone(), backup, LIFETIME).await?;
+    let pod = pod(&connection.etcd_set().await?, metadata, backup)
+        .ok_or(Refusal::NoEtcdContainer { side: connection.side })?;
     match pods.patch(TRIAL, &PatchParams::apply(MANAGER), &Patch::Apply(pod)).await {
         // A quota, a policy or a webhook. The plan has checked the permission.
         Err(kube::Error::Api(status)) if matches!(status.code, 400 | 403 | 422) => {
-            Err(self::failed(at, format!("is not admitted: {}", status.message)).into())
+            Err(self::failed(connection, format!("is not admitted: {}", status.message)).into())
         }
         created => created.map(drop).map_err(failed()),
     }
 }
 
 /// Waits until the pod answers. Refuses if it does not.
-async fn wait(at: Connection<'_>, pods: &Api<Pod>) -> Result<(), Fault> {
-    let host = format!("https://{TRIAL}.etcd-discovery.{}.svc", at.namespace);
+async fn wait(connection: Connection<'_>, pods: &Api<Pod>) -> Result<(), Fault> {
+    let host = format!("https://{TRIAL}.etcd-discovery.{}.svc", connection.namespace);
     let member = TopologyMember::parse(TRIAL, &format!("{host}:2379"), &format!("{host}:2380"));
     let topology = member.and_then(|member| Topology::new([member])).map_err(Fault::etcd)?;
-    let client = at.hosted_etcd().await?.client_of(topology).map_err(Fault::etcd)?;
+    let client = connection.hosted_etcd().await?.client_of(topology).map_err(Fault::etcd)?;
     let mut deadline = Instant::now() + START_TIMEOUT;
     loop {
-        at.all.process.rest().await;
+        connection.shared.process.rest().await;
         let pod = pods.get(TRIAL).await.map_err(Fault::api(format!("read pod {TRIAL}")))?;
         let problem = match phase(&pod) {
-            "Failed" | "Succeeded" => return Err(why_ended(at, &pod).into()),
+            "Failed" | "Succeeded" => return Err(why_ended(connection, &pod).into()),
             "Running" => {
                 deadline = deadline.min(Instant::now() + ANSWER_TIMEOUT);
                 let members = client.observe(Depth::Status).await.members;
@@ -107,28 +108,28 @@ async fn wait(at: Connection<'_>, pods: &Api<Pod>) -> Result<(), Fault> {
             _ => failure(&pod).unwrap_or_else(|| "does not start; look at its events".to_owned()),
         };
         if Instant::now() > deadline {
-            return Err(failed(at, problem).into());
+            return Err(failed(connection, problem).into());
         }
     }
 }
 
-fn why_ended(at: Connection<'_>, pod: &Pod) -> Refusal {
+fn why_ended(connection: Connection<'_>, pod: &Pod) -> Refusal {
     let output = side_pod::last_words(pod);
     if side_pod::exit(pod).is_some_and(distrusts_store) {
-        return Refusal::StoreUntrusted { side: at.side, output };
+        return Refusal::StoreUntrusted { side: connection.side, output };
     }
     Refusal::TrialFailed {
-        side: at.side,
+        side: connection.side,
         problem: format!("cannot get the backup: {output}"),
         remedy: "the members have the same network and no proxy, so they would fail too; send the backup through the API server",
         way: NextAction::DeliverThroughApiServer,
     }
 }
 
-fn failed(at: Connection<'_>, problem: String) -> Refusal {
+fn failed(connection: Connection<'_>, problem: String) -> Refusal {
     let remedy =
         "repair the cause and try again, or leave out the trial if the members are not affected";
-    Refusal::TrialFailed { side: at.side, problem, remedy, way: NextAction::SkipTrial }
+    Refusal::TrialFailed { side: connection.side, problem, remedy, way: NextAction::SkipTrial }
 }
 
 fn pod(set: &DynamicObject, metadata: Value, backup: &Backup) -> Option<Value> {
@@ -142,15 +143,15 @@ fn pod(set: &DynamicObject, metadata: Value, backup: &Backup) -> Option<Value> {
 }
 
 /// Refuses if the backup must go through the API server, and cannot.
-async fn try_sending(at: Connection<'_>, backup: &Backup) -> Result<(), Fault> {
-    if url(at, backup, LIFETIME).await?.is_some() {
+async fn try_sending(connection: Connection<'_>, backup: &Backup) -> Result<(), Fault> {
+    if url(connection, backup, LIFETIME).await?.is_some() {
         return Ok(());
     }
-    send::try_out(Container { at, pod: TRIAL, name: ETCD }).await.map_err(|fault| {
+    send::try_out(Container { connection, pod: TRIAL, name: ETCD }).await.map_err(|fault| {
         let problem = format!(
             "gets no data through the API server: {}",
-            causes(&fault.describe(&at.all.location))
+            causes(&fault.describe(&connection.shared.location))
         );
-        failed(at, problem).into()
+        failed(connection, problem).into()
     })
 }

@@ -30,13 +30,13 @@ const DANGEROUS: [&str; 2] = [
     "cluster.open-cluster-management.io/managedcluster-name",
 ];
 
-pub(super) async fn run(at: Connection<'_>, cluster: &ObjectId) -> Result<(), Fault> {
-    let original = at.other().collection_of(cluster).require(&cluster.name).await;
-    let original = original.map_err(|fault| fault.on(at.side.other()))?;
-    let clusters = at.collection_of(cluster);
-    let name = trial_cluster(at.run);
-    let uid = clusters.create(at.run, stand_in(&original, &name)).await?;
-    let problem = verdict(at, &clusters, &name).await?;
+pub(super) async fn run(connection: Connection<'_>, cluster: &ObjectId) -> Result<(), Fault> {
+    let original = connection.other().collection_of(cluster).require(&cluster.name).await;
+    let original = original.map_err(|fault| fault.on(connection.side.other()))?;
+    let clusters = connection.collection_of(cluster);
+    let name = trial_cluster(connection.run);
+    let uid = clusters.create(connection.run, stand_in(&original, &name)).await?;
+    let problem = verdict(connection, &clusters, &name).await?;
     clusters.forget(&name, &uid).await?;
     problem.map_or(Ok(()), |problem| Err(Refusal::DestinationRefuses { problem }.into()))
 }
@@ -57,7 +57,7 @@ fn stand_in(original: &DynamicObject, name: &str) -> DynamicObject {
 
 /// Returns the operator's objection, or `None` if it accepts the cluster.
 async fn verdict(
-    at: Connection<'_>,
+    connection: Connection<'_>,
     clusters: &Objects,
     name: &str,
 ) -> Result<Option<String>, Fault> {
@@ -80,6 +80,6 @@ async fn verdict(
                 }
             }
         }
-        at.all.process.rest().await;
+        connection.shared.process.rest().await;
     }
 }

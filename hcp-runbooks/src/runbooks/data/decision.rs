@@ -1,7 +1,7 @@
 //! The input and the result of a pure decision.
 //!
 //! A decision is a function of the state, the [`Views`] and the time. If it needs a part that has
-//! not been read, it returns [`Next::Read`]; the engine reads the part and asks again. So a side is
+//! not been read, it returns [`EngineRequest::Read`]; the engine reads the part and asks again. So a side is
 //! asked only if its answer matters, and in the order in which the decision needs the answers.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,12 +31,12 @@ use super::view::settings::Setting;
 use super::view::site::SiteRecord;
 use super::view::workloads::{Claim, Disk, RecoveryJob, Workloads};
 
-/// `Ok` means done. Otherwise, [`Next`] says what must happen first.
-pub(crate) type Decision<T = ()> = Result<T, Next>;
+/// `Ok` means done. Otherwise, [`EngineRequest`] says what must happen first.
+pub(crate) type Decision<T = ()> = Result<T, EngineRequest>;
 
 /// The result of a decision that is not done.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Next {
+pub(crate) enum EngineRequest {
     Read(Side, Part),
     /// Apply these effects in their order, then decide again.
     Act(Side, Vec<Effect>),
@@ -58,7 +58,7 @@ pub(crate) struct Failure {
 
 /// The knowledge about one part of a side. An object that does not exist is `Known(None)`.
 #[derive(Clone, Debug, Default)]
-pub(crate) enum Seen<T> {
+pub(crate) enum ReadState<T> {
     #[default]
     Unread,
     Known(T),
@@ -97,7 +97,7 @@ pub(crate) enum Probe {
     BackupIsIntact(Arc<Backup>),
 }
 
-/// Defines a variant of [`Part`], a field of [`SiteView`] and a method of [`Site`] for each part.
+/// Defines a variant of [`Part`], a field of [`SiteView`] and a method of [`SideReader`] for each part.
 macro_rules! parts {
     ($($(#[$meta:meta])* $variant:ident $field:ident: $type:ty,)*) => {
         /// A part of a side that is read in one piece.
@@ -114,31 +114,31 @@ macro_rules! parts {
         /// The parts of one side that have been read since its last change.
         #[derive(Clone, Debug, Default)]
         pub(crate) struct SiteView {
-            $($(#[$meta])* pub(crate) $field: Seen<$type>,)*
-            pub(crate) hosts: Seen<Hosts>,
-            pub(crate) inventory: Seen<Inventory>,
-            pub(crate) keys: Vec<(String, Seen<Option<Sha256Digest>>)>,
-            pub(crate) writes: Vec<(u64, Seen<Option<String>>)>,
+            $($(#[$meta])* pub(crate) $field: ReadState<$type>,)*
+            pub(crate) hosts: ReadState<Hosts>,
+            pub(crate) inventory: ReadState<Inventory>,
+            pub(crate) keys: Vec<(String, ReadState<Option<Sha256Digest>>)>,
+            pub(crate) writes: Vec<(u64, ReadState<Option<String>>)>,
         }
 
-        impl<'a> Site<'a> {
+        impl<'a> SideReader<'a> {
             $($(#[$meta])* pub(crate) fn $field(self) -> Decision<&'a $type> {
-                self.view.$field.get(|| Next::Read(self.side, Part::$variant))
+                self.view.$field.get(|| EngineRequest::Read(self.side, Part::$variant))
             })*
         }
 
         #[cfg(any(test, feature = "fake"))]
         impl SiteView {
             pub(crate) fn empty() -> Self {
-                let hosts = Seen::Known(Hosts::default());
-                let inventory = Seen::Known(Inventory::default());
-                Self { $($field: Seen::Known(<$type>::default()),)* hosts, inventory, ..Self::default() }
+                let hosts = ReadState::Known(Hosts::default());
+                let inventory = ReadState::Known(Inventory::default());
+                Self { $($field: ReadState::Known(<$type>::default()),)* hosts, inventory, ..Self::default() }
             }
 
             pub(crate) fn unreachable() -> Self {
-                let hosts = Seen::Unreachable(Failure::default());
-                let inventory = Seen::Unreachable(Failure::default());
-                Self { $($field: Seen::Unreachable(Failure::default()),)* hosts, inventory, ..Self::default() }
+                let hosts = ReadState::Unreachable(Failure::default());
+                let inventory = ReadState::Unreachable(Failure::default());
+                Self { $($field: ReadState::Unreachable(Failure::default()),)* hosts, inventory, ..Self::default() }
             }
         }
     };
@@ -253,36 +253,36 @@ parts! {
 pub(crate) struct Views {
     pub(crate) location: Location,
     pub(crate) sites: [SiteView; 2],
-    pub(crate) probes: [Vec<(Probe, Seen<bool>)>; 2],
-    pub(crate) applied: [Vec<(Effect, Seen<Outcome>)>; 2],
+    pub(crate) probes: [Vec<(Probe, ReadState<bool>)>; 2],
+    pub(crate) applied: [Vec<(Effect, ReadState<Outcome>)>; 2],
 }
 
 /// One side, as a decision sees it.
 #[derive(Clone, Copy)]
-pub(crate) struct Site<'a> {
+pub(crate) struct SideReader<'a> {
     pub(crate) side: Side,
     pub(crate) now: Timestamp,
     view: &'a SiteView,
     views: &'a Views,
 }
 
-impl<T> Seen<T> {
-    pub(crate) fn map<U>(self, change: impl FnOnce(T) -> U) -> Seen<U> {
+impl<T> ReadState<T> {
+    pub(crate) fn map<U>(self, change: impl FnOnce(T) -> U) -> ReadState<U> {
         match self {
-            Self::Unread => Seen::Unread,
-            Self::Known(value) => Seen::Known(change(value)),
-            Self::Unreachable(failure) => Seen::Unreachable(failure),
-            Self::Refused(refusals) => Seen::Refused(refusals),
-            Self::Pending(pending) => Seen::Pending(pending),
+            Self::Unread => ReadState::Unread,
+            Self::Known(value) => ReadState::Known(change(value)),
+            Self::Unreachable(failure) => ReadState::Unreachable(failure),
+            Self::Refused(refusals) => ReadState::Refused(refusals),
+            Self::Pending(pending) => ReadState::Pending(pending),
         }
     }
 
-    fn get(&self, if_unread: impl FnOnce() -> Next) -> Decision<&T> {
+    fn get(&self, if_unread: impl FnOnce() -> EngineRequest) -> Decision<&T> {
         match self {
             Self::Known(value) => Ok(value),
             Self::Unread => Err(if_unread()),
-            Self::Unreachable(failure) => Err(Next::Unreachable(failure.clone())),
-            Self::Refused(refusals) => Err(Next::Refuse(refusals.clone())),
+            Self::Unreachable(failure) => Err(EngineRequest::Unreachable(failure.clone())),
+            Self::Refused(refusals) => Err(EngineRequest::Refuse(refusals.clone())),
             Self::Pending(pending) => wait(Wait::clone(pending)),
         }
     }
@@ -298,12 +298,12 @@ impl Views {
         }
     }
 
-    pub(crate) const fn site(&self, side: Side, now: Timestamp) -> Site<'_> {
-        Site { side, now, view: &self.sites[side.index()], views: self }
+    pub(crate) const fn reader(&self, side: Side, now: Timestamp) -> SideReader<'_> {
+        SideReader { side, now, view: &self.sites[side.index()], views: self }
     }
 }
 
-impl<'a> Site<'a> {
+impl<'a> SideReader<'a> {
     pub(crate) const fn location(self) -> &'a Location {
         &self.views.location
     }
@@ -314,17 +314,17 @@ impl<'a> Site<'a> {
 
     /// Returns the objects in the namespace of the Agents. It is the same for the whole run.
     pub(crate) fn hosts(self, namespace: &str) -> Decision<&'a Hosts> {
-        self.view.hosts.get(|| Next::Read(self.side, Part::Hosts(namespace.to_owned())))
+        self.view.hosts.get(|| EngineRequest::Read(self.side, Part::Hosts(namespace.to_owned())))
     }
 
     /// Downloads and verifies a backup, and returns its objects. One attempt reads only one backup.
     pub(crate) fn inventory(self, backup: &Arc<Backup>) -> Decision<&'a Inventory> {
-        self.view.inventory.get(|| Next::Read(self.side, Part::Inventory(backup.clone())))
+        self.view.inventory.get(|| EngineRequest::Read(self.side, Part::Inventory(backup.clone())))
     }
 
     /// Returns the metadata of the shared settings, and does not read their data for it.
     pub(crate) fn metas_of_shared_settings(self) -> Decision<Vec<&'a Meta>> {
-        if matches!(self.view.shared_settings, Seen::Unread) {
+        if matches!(self.view.shared_settings, ReadState::Unread) {
             return Ok(self.shared_metas()?.iter().collect());
         }
         Ok(self.shared_settings()?.iter().map(|setting| &setting.meta).collect())
@@ -333,19 +333,21 @@ impl<'a> Site<'a> {
     /// Returns the hash of the encryption key in this Secret, or `None` if the Secret is missing.
     pub(crate) fn key(self, name: &str) -> Decision<Option<Sha256Digest>> {
         find(&self.view.keys, name)
-            .get(|| Next::Read(self.side, Part::Key(name.to_owned())))
+            .get(|| EngineRequest::Read(self.side, Part::Key(name.to_owned())))
             .copied()
     }
 
     /// Returns the first write of a client after this revision.
     pub(crate) fn write_after(self, revision: u64) -> Decision<Option<&'a str>> {
-        let seen = find(&self.view.writes, &revision);
-        Ok(seen.get(|| Next::Read(self.side, Part::WriteAfter(revision)))?.as_deref())
+        let read_state = find(&self.view.writes, &revision);
+        Ok(read_state
+            .get(|| EngineRequest::Read(self.side, Part::WriteAfter(revision)))?
+            .as_deref())
     }
 
     pub(crate) fn probe(self, probe: Probe) -> Decision<bool> {
-        let seen = find(&self.views.probes[self.side.index()], &probe);
-        seen.get(|| Next::Read(self.side, Part::Probe(probe))).copied()
+        let read_state = find(&self.views.probes[self.side.index()], &probe);
+        read_state.get(|| EngineRequest::Read(self.side, Part::Probe(probe))).copied()
     }
 
     /// Asks for an effect, unless this attempt has applied it.
@@ -358,9 +360,10 @@ impl<'a> Site<'a> {
         let mut effects = effects.into_iter().filter(|effect| !effect.is_empty());
         while let Some(effect) = effects.next() {
             self.outcome(&effect).get(|| {
-                let rest =
-                    effects.by_ref().filter(|later| matches!(self.outcome(later), Seen::Unread));
-                Next::Act(self.side, [effect].into_iter().chain(rest).collect())
+                let rest = effects
+                    .by_ref()
+                    .filter(|later| matches!(self.outcome(later), ReadState::Unread));
+                EngineRequest::Act(self.side, [effect].into_iter().chain(rest).collect())
             })?;
         }
         Ok(())
@@ -394,40 +397,45 @@ impl<'a> Site<'a> {
 
     /// Asks for an effect. Returns its result when this attempt has applied it.
     pub(crate) fn outcome_of(self, effect: Effect) -> Decision<&'a Outcome> {
-        self.outcome(&effect).get(|| Next::Act(self.side, vec![effect]))
+        self.outcome(&effect).get(|| EngineRequest::Act(self.side, vec![effect]))
     }
 
-    fn outcome(self, effect: &Effect) -> &'a Seen<Outcome> {
+    fn outcome(self, effect: &Effect) -> &'a ReadState<Outcome> {
         find(&self.views.applied[self.side.index()], effect)
     }
 }
 
 fn find<'a, K: PartialEq<Q>, Q: ?Sized, T>(
-    answers: &'a [(K, Seen<T>)],
+    answers: &'a [(K, ReadState<T>)],
     question: &Q,
-) -> &'a Seen<T> {
-    answers.iter().find(|(asked, _)| asked == question).map_or(&Seen::Unread, |(_, seen)| seen)
+) -> &'a ReadState<T> {
+    answers
+        .iter()
+        .find(|(asked, _)| asked == question)
+        .map_or(&ReadState::Unread, |(_, read_state)| read_state)
 }
 
 pub(crate) fn refuse<T>(refusal: Refusal) -> Decision<T> {
-    Err(Next::Refuse(vec![refusal]))
+    Err(EngineRequest::Refuse(vec![refusal]))
 }
 
 /// Refuses with all these refusals, if there are any.
 pub(crate) fn refuse_each(refusals: impl IntoIterator<Item = Refusal>) -> Decision {
     let refusals: Vec<_> = refusals.into_iter().collect();
-    if refusals.is_empty() { Ok(()) } else { Err(Next::Refuse(refusals)) }
+    if refusals.is_empty() { Ok(()) } else { Err(EngineRequest::Refuse(refusals)) }
 }
 
 pub(crate) const fn wait<T>(wait: Wait) -> Decision<T> {
-    Err(Next::Wait(wait))
+    Err(EngineRequest::Wait(wait))
 }
 
 /// Returns `None` if a side does not answer. Each caller says why it can go on without the answer.
 pub(crate) fn if_answered<T>(decision: Decision<T>) -> Decision<Option<T>> {
     match decision {
         Ok(value) => Ok(Some(value)),
-        Err(Next::Unreachable(_) | Next::Wait(Wait::HistoryHidden { .. })) => Ok(None),
+        Err(EngineRequest::Unreachable(_) | EngineRequest::Wait(Wait::HistoryHidden { .. })) => {
+            Ok(None)
+        }
         Err(next) => Err(next),
     }
 }
@@ -435,7 +443,7 @@ pub(crate) fn if_answered<T>(decision: Decision<T>) -> Decision<Option<T>> {
 /// Takes a wait for done. The effects and refusals of the decision still count.
 pub(crate) fn without_waiting(decision: Decision) -> Decision {
     match decision {
-        Err(Next::Wait(_)) => Ok(()),
+        Err(EngineRequest::Wait(_)) => Ok(()),
         other => other,
     }
 }
@@ -447,19 +455,19 @@ pub(crate) fn all_of(checks: impl IntoIterator<Item = Decision>) -> Decision {
     for check in checks {
         match check {
             Ok(()) => {}
-            Err(Next::Refuse(found)) => {
+            Err(EngineRequest::Refuse(found)) => {
                 for refusal in found {
                     if !refusals.contains(&refusal) {
                         refusals.push(refusal);
                     }
                 }
             }
-            Err(Next::Unreachable(failure)) => unanswered = unanswered.or(Some(failure)),
+            Err(EngineRequest::Unreachable(failure)) => unanswered = unanswered.or(Some(failure)),
             Err(next) => return Err(next),
         }
     }
     match unanswered {
-        Some(failure) if refusals.is_empty() => return Err(Next::Unreachable(failure)),
+        Some(failure) if refusals.is_empty() => return Err(EngineRequest::Unreachable(failure)),
         Some(failure) => refusals.push(Refusal::Unchecked { cause: failure.text }),
         None => {}
     }

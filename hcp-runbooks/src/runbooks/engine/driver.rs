@@ -30,7 +30,7 @@ use crate::runbooks::data::steps::{Direction, Progress, RunState, Steps};
 const LOG_TARGET: &str = "hcp::runbooks::driver";
 
 /// The part of a plan that all runbooks have.
-pub(crate) struct Shell<S> {
+pub(crate) struct PlanState<S> {
     pub(crate) connections: Connections,
     pub(crate) state: S,
     /// `true` if another process has begun the run.
@@ -59,8 +59,8 @@ pub(crate) trait Runbook: Display + Serialize + Send + Sync + 'static {
     /// A value from before the Lease was taken, which [`end`](Self::end) needs.
     type Prepared: Send;
 
-    fn shell(&self) -> &Shell<Self::State>;
-    fn shell_mut(&mut self) -> &mut Shell<Self::State>;
+    fn plan_state(&self) -> &PlanState<Self::State>;
+    fn plan_state_mut(&mut self) -> &mut PlanState<Self::State>;
 
     /// Returns the choices that the text of the plan offers.
     fn advice(&self) -> Vec<NextAction> {
@@ -118,7 +118,7 @@ pub(crate) trait Runbook: Display + Serialize + Send + Sync + 'static {
     }
 }
 
-impl<S: Stored> Shell<S> {
+impl<S: Stored> PlanState<S> {
     pub(crate) const fn new(connections: Connections, state: S, is_continued: bool) -> Self {
         Self { connections, state, is_continued, key: None, obstacle: None, warnings: Vec::new() }
     }
@@ -158,9 +158,9 @@ pub(crate) fn claim(connections: &Connections) -> Claim {
 
 /// Returns the steps that an undo would take now.
 pub(crate) async fn undo_steps<R: Runbook>(runbook: &R) -> Result<Steps, Stopped> {
-    let shell = runbook.shell();
-    let turned = async { runbook.turned_back(shell.begun().await?).await };
-    turned.await.map(|state| state.listing()).map_err(|fault| shell.describe(fault))
+    let plan_state = runbook.plan_state();
+    let turned = async { runbook.turned_back(plan_state.begun().await?).await };
+    turned.await.map(|state| state.listing()).map_err(|fault| plan_state.describe(fault))
 }
 
 /// Does the work of one process in the span of its run, and describes a fault for the caller.
@@ -170,20 +170,20 @@ pub(crate) fn drive<'a, R: Runbook>(
     mut progress: impl FnMut(&Progress<'_>) + Send + 'a,
 ) -> BoxFuture<'a, Result<RunResult, Stopped>> {
     async move {
-        if let (Direction::Run, Some(obstacle)) = (direction, runbook.shell_mut().obstacle.take()) {
-            return Err(Stopped { unfinished: Some(runbook.shell().state.situation()), ..*obstacle });
+        if let (Direction::Run, Some(obstacle)) = (direction, runbook.plan_state_mut().obstacle.take()) {
+            return Err(Stopped { unfinished: Some(runbook.plan_state().state.situation()), ..*obstacle });
         }
-        let shell = runbook.shell();
-        let cluster = &shell.connections.location.target;
-        let span = info_span!(target: LOG_TARGET, "runbook", runbook = R::State::RUNBOOK, hosted_cluster = %cluster, run = shell.state.run());
-        let mut unfinished = shell.is_continued.then(|| shell.state.situation());
+        let plan_state = runbook.plan_state();
+        let cluster = &plan_state.connections.location.target;
+        let span = info_span!(target: LOG_TARGET, "runbook", runbook = R::State::RUNBOOK, hosted_cluster = %cluster, run = plan_state.state.run());
+        let mut unfinished = plan_state.is_continued.then(|| plan_state.state.situation());
         let ended = work(&runbook, direction, &mut progress, &mut unfinished).boxed().instrument(span.clone()).await;
         let ended = match ended {
-            Err(fault) => result_of_other_process(shell, direction, fault).await,
+            Err(fault) => result_of_other_process(plan_state, direction, fault).await,
             result => result,
         };
         ended.map_err(|fault| {
-            let mut stopped = R::explain(shell.describe(fault));
+            let mut stopped = R::explain(plan_state.describe(fault));
             let is_of_others = matches!(stopped.error, RunbookError::Taken { .. }) || stopped.has("run-ended");
             stopped.unfinished = unfinished.filter(|_| !is_of_others);
             let reasons = joined(stopped.reasons.iter().map(|reason| reason.id));
@@ -201,19 +201,20 @@ async fn work<R: Runbook>(
     progress: Listener<'_>,
     unfinished: &mut Option<&'static str>,
 ) -> Result<RunResult, Fault> {
-    let shell = runbook.shell();
+    let plan_state = runbook.plan_state();
     if direction == Direction::Undo {
-        shell.begun().await?;
+        plan_state.begun().await?;
     }
     let prepared = runbook.prepare(direction).await?;
-    let planned = shell.state.clone();
-    let mut journal = Journal::take(claim(&shell.connections), planned, shell.is_continued).await?;
+    let planned = plan_state.state.clone();
+    let mut journal =
+        Journal::take(claim(&plan_state.connections), planned, plan_state.is_continued).await?;
     *unfinished = None;
     let ended = match open(runbook, direction, &mut journal).await {
         Ok(None) => run_or_retreat(runbook, &mut journal, progress).await,
-        Ok(Some(over)) => return close(shell, journal, over).await,
+        Ok(Some(over)) => return close(plan_state, journal, over).await,
         // No process has touched the cluster, so nothing is left to continue or to undo.
-        Err(fault) if !shell.is_continued && !journal.state.has_begun() => {
+        Err(fault) if !plan_state.is_continued && !journal.state.has_begun() => {
             return journal.close().await.and(Err(fault));
         }
         Err(fault) => Err(fault),
@@ -239,13 +240,13 @@ async fn open<R: Runbook>(
     direction: Direction,
     journal: &mut Journal<R::State>,
 ) -> Result<Option<Refusal>, Fault> {
-    let shell = runbook.shell();
+    let plan_state = runbook.plan_state();
     if runbook.replaces(&journal.state)? {
-        journal.state = shell.state.clone();
-        journal.key = shell.key.clone().or_else(|| journal.key.take());
+        journal.state = plan_state.state.clone();
+        journal.key = plan_state.key.clone().or_else(|| journal.key.take());
         journal.save().await?;
     }
-    if let (Some(ours), Some(key)) = (&shell.key, &journal.key)
+    if let (Some(ours), Some(key)) = (&plan_state.key, &journal.key)
         && ours != key
     {
         return Err(Refusal::AnotherKey { key: key.clone() }.into());
@@ -254,11 +255,11 @@ async fn open<R: Runbook>(
         Opening::Go(state) => state,
         Opening::Over(refusal) => return Ok(Some(refusal)),
     };
-    if journal.key.is_none() && shell.key.is_some() {
-        journal.key.clone_from(&shell.key);
+    if journal.key.is_none() && plan_state.key.is_some() {
+        journal.key.clone_from(&plan_state.key);
         journal.save().await?;
     }
-    if !record(shell, journal, None).await? {
+    if !record(plan_state, journal, None).await? {
         journal.key = None;
         return Err(Refusal::RunEnded.into());
     }
@@ -289,7 +290,7 @@ async fn run_or_retreat<R: Runbook>(
         (Err(obstacle), _) => return Err(obstacle),
         (Ok(Opening::Over(_)), fault) => return Err(fault),
     };
-    let reason = Wait::GoingBack { cause }.describe(&runbook.shell().connections.location);
+    let reason = Wait::GoingBack { cause }.describe(&runbook.plan_state().connections.location);
     progress(&Progress {
         step: journal.state.row().map_or("", |row| row.name),
         number: journal.state.done() + 1,
@@ -308,29 +309,29 @@ async fn run<R: Runbook>(
     journal: &mut Journal<R::State>,
     progress: Listener<'_>,
 ) -> Result<RunResult, Fault> {
-    let shell = runbook.shell();
+    let plan_state = runbook.plan_state();
     let attempt = |state| {
         let limit = runbook.time_left(&state);
-        let work = shell.attempt(state, |state, views, now| runbook.decide(state, views, now));
+        let work = plan_state.attempt(state, |state, views, now| runbook.decide(state, views, now));
         let Some((time, late)) = limit else { return work };
         timeout(time, work).map(|ended| ended.unwrap_or_else(|_| Err(late.into()))).boxed()
     };
-    step_loop::run_steps(&shell.connections, journal, attempt, progress).await?;
+    step_loop::run_steps(&plan_state.connections, journal, attempt, progress).await?;
     let concluded = runbook.conclude(journal.state.clone(), result_of(&journal.state));
     let result = journal.hold(concluded).await??;
-    record(shell, journal, Some(&result)).await?;
+    record(plan_state, journal, Some(&result)).await?;
     Ok(result)
 }
 
 /// Closes the journal of a run that is over. Its key gets a result only if all steps were done.
 async fn close<S: Stored>(
-    shell: &Shell<S>,
+    plan_state: &PlanState<S>,
     mut journal: Journal<S>,
     over: Refusal,
 ) -> Result<RunResult, Fault> {
     if journal.state.row().is_none() {
         let result = result_of(&journal.state);
-        record(shell, &mut journal, Some(&result)).await?;
+        record(plan_state, &mut journal, Some(&result)).await?;
     }
     journal.close().await?;
     Err(over.into())
@@ -338,22 +339,24 @@ async fn close<S: Stored>(
 
 /// Writes the record of the journal's key. Returns `false` if another run has used that key.
 async fn record<S: Stored>(
-    shell: &Shell<S>,
+    plan_state: &PlanState<S>,
     journal: &mut Journal<S>,
     result: Option<&RunResult>,
 ) -> Result<bool, Fault> {
     let Some(text) = journal.key.clone() else { return Ok(true) };
-    let key = Key::new::<S>(&shell.connections, &text)?;
-    journal.hold(key.record(shell.state.run(), result)).await?
+    let key = Key::new::<S>(&plan_state.connections, &text)?;
+    journal.hold(key.record(plan_state.state.run(), result)).await?
 }
 
 /// Turns a refusal into a success if the run of the caller's key has ended as the caller wants.
 async fn result_of_other_process<S: Stored>(
-    shell: &Shell<S>,
+    plan_state: &PlanState<S>,
     direction: Direction,
     fault: Fault,
 ) -> Result<RunResult, Fault> {
-    let (Some(text), Fault::Refused(refusals)) = (&shell.key, &fault) else { return Err(fault) };
+    let (Some(text), Fault::Refused(refusals)) = (&plan_state.key, &fault) else {
+        return Err(fault);
+    };
     let is_over = matches!(
         refusals.as_slice(),
         [Refusal::RunEnded
@@ -365,7 +368,7 @@ async fn result_of_other_process<S: Stored>(
     if !is_over {
         return Err(fault);
     }
-    let result = Key::new::<S>(&shell.connections, text)?.result().await?;
+    let result = Key::new::<S>(&plan_state.connections, text)?.result().await?;
     result.filter(|result| result.is_undone == (direction == Direction::Undo)).ok_or(fault)
 }
 

@@ -16,7 +16,7 @@ use crate::causes::causes;
 use crate::runbooks::adapter::connection::Connections;
 use crate::runbooks::adapter::failures::Failures;
 use crate::runbooks::adapter::{apply, events, observe};
-use crate::runbooks::data::decision::{Decision, Next, Seen, SiteView, Views};
+use crate::runbooks::data::decision::{Decision, EngineRequest, ReadState, SiteView, Views};
 use crate::runbooks::data::effect::{Effect, Outcome, joined};
 use crate::runbooks::data::error::Fault;
 use crate::runbooks::data::location::Side;
@@ -53,20 +53,22 @@ pub(crate) fn attempt<'a, T: Send + 'a>(
         loop {
             match decide(&views, SystemClock.now()) {
                 Ok(done) => return Ok(done),
-                Err(Next::Read(side, part)) => {
+                Err(EngineRequest::Read(side, part)) => {
                     observe::read(connections.to(side, run), part, &mut views, &mut failures).await;
                 }
-                Err(Next::Act(side, effects)) if rounds == MAX_ROUNDS => {
+                Err(EngineRequest::Act(side, effects)) if rounds == MAX_ROUNDS => {
                     let change = joined(effects);
                     return Err(Fault::Waiting(Wait::ChangeReverted { side, change }));
                 }
-                Err(Next::Act(side, effects)) => {
+                Err(EngineRequest::Act(side, effects)) => {
                     rounds += 1;
                     act(connections, run, side, effects, &mut views, &mut failures).await;
                 }
-                Err(Next::Wait(wait)) => return Err(Fault::Waiting(wait)),
-                Err(Next::Refuse(refusals)) => return Err(Fault::Refused(refusals)),
-                Err(Next::Unreachable(failure)) => return Err(failures.into_fault(&failure)),
+                Err(EngineRequest::Wait(wait)) => return Err(Fault::Waiting(wait)),
+                Err(EngineRequest::Refuse(refusals)) => return Err(Fault::Refused(refusals)),
+                Err(EngineRequest::Unreachable(failure)) => {
+                    return Err(failures.into_fault(&failure));
+                }
             }
         }
     }
@@ -85,21 +87,21 @@ async fn act(
     for effect in effects {
         let outcome = failures.see(side, apply::apply(connections.to(side, run), &effect).await);
         match &outcome {
-            Seen::Known(Outcome::Changed | Outcome::BackedUp(_) | Outcome::TailSent(_)) => {
+            ReadState::Known(Outcome::Changed | Outcome::BackedUp(_) | Outcome::TailSent(_)) => {
                 info!(target: LOG_TARGET, %side, change = %effect, "changed");
                 if !effect.keeps_views() {
                     views.sites[side.index()] = SiteView::default();
                 }
             }
-            Seen::Unreachable(failure) => {
+            ReadState::Unreachable(failure) => {
                 warn!(target: LOG_TARGET, %side, change = %effect, error = failure.text, "a change has failed, and may be partly made");
             }
-            Seen::Known(Outcome::Unchanged | Outcome::Declined(_))
-            | Seen::Unread
-            | Seen::Refused(_)
-            | Seen::Pending(_) => {}
+            ReadState::Known(Outcome::Unchanged | Outcome::Declined(_))
+            | ReadState::Unread
+            | ReadState::Refused(_)
+            | ReadState::Pending(_) => {}
         }
-        let has_succeeded = matches!(outcome, Seen::Known(_));
+        let has_succeeded = matches!(outcome, ReadState::Known(_));
         views.applied[side.index()].push((effect, outcome));
         if !has_succeeded {
             return;

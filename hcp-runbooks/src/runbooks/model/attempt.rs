@@ -3,14 +3,14 @@
 use hcp_core::jiff::Timestamp;
 
 use super::world::World;
-use crate::runbooks::data::decision::{Decision, Next, Seen, Views};
+use crate::runbooks::data::decision::{Decision, EngineRequest, ReadState, Views};
 use crate::runbooks::data::effect::Effect;
 
 /// The reason why a process has not reached the end.
 #[derive(Debug)]
 pub(crate) enum Exit {
     Killed,
-    Stopped(Next),
+    Stopped(EngineRequest),
 }
 
 /// `hook` is called before each effect. It returns `true` to kill the process.
@@ -24,8 +24,8 @@ pub(crate) fn attempt<T>(
     loop {
         let (side, effects) = match world.show(&decide) {
             Ok(done) => return Ok(done),
-            Err(Next::Act(side, effects)) => (side, effects),
-            Err(Next::Read(side, part)) => {
+            Err(EngineRequest::Act(side, effects)) => (side, effects),
+            Err(EngineRequest::Read(side, part)) => {
                 world.answer(side, part);
                 continue;
             }
@@ -39,7 +39,7 @@ pub(crate) fn attempt<T>(
                 return Err(Exit::Killed);
             }
             let outcome = world.apply(side, &effect, run);
-            let has_succeeded = matches!(outcome, Seen::Known(_));
+            let has_succeeded = matches!(outcome, ReadState::Known(_));
             world.views.applied[side.index()].push((effect, outcome));
             if !has_succeeded {
                 break;

@@ -9,7 +9,7 @@ use serde_json::json;
 use super::samples;
 use super::surroundings::protect;
 use super::world::{Broken, DESTINATION, Data, Hidden, SOURCE, World};
-use crate::runbooks::data::decision::{Failure, Seen, SiteView};
+use crate::runbooks::data::decision::{Failure, ReadState, SiteView};
 use crate::runbooks::data::effect::{Effect, Handover, Origin, Outcome, ScriptArguments};
 use crate::runbooks::data::location::Side;
 use crate::runbooks::data::reason::Wait;
@@ -21,20 +21,20 @@ use crate::runbooks::data::view::workloads::{PREPARER, PodView, Preparer, Recove
 
 impl World {
     #[expect(clippy::too_many_lines, reason = "one arm for each effect")]
-    pub(super) fn apply(&mut self, side: Side, effect: &Effect, run: &str) -> Seen<Outcome> {
+    pub(super) fn apply(&mut self, side: Side, effect: &Effect, run: &str) -> ReadState<Outcome> {
         let index = side.index();
         self.now += SignedDuration::from_secs(1);
         let [view, other] = self.views.sites.get_disjoint_mut([index, 1 - index]).unwrap();
         let hidden = &mut self.hidden[index];
         match effect {
-            _ if hidden.outage > 0 => return Seen::Unreachable(Failure::default()),
+            _ if hidden.outage > 0 => return ReadState::Unreachable(Failure::default()),
             Effect::BackUp | Effect::BackUpWhole(_) | Effect::SaveNodes(_)
                 if view.etcd.health.revision.is_none() =>
             {
-                return Seen::Unreachable(Failure::default());
+                return ReadState::Unreachable(Failure::default());
             }
             Effect::BackUp | Effect::BackUpWhole(_) => {
-                return Seen::Known(Outcome::BackedUp(self.back_up(index)));
+                return ReadState::Known(Outcome::BackedUp(self.back_up(index)));
             }
             Effect::SendTail(_) => return self.send_tail(),
             Effect::StartPreparers(script, members) => {
@@ -134,21 +134,24 @@ impl World {
             | Effect::DisarmAlarms
             | Effect::SetOwners(..) => {}
         }
-        Seen::Known(Outcome::Changed)
+        ReadState::Known(Outcome::Changed)
     }
 
-    fn send_tail(&mut self) -> Seen<Outcome> {
+    fn send_tail(&mut self) -> ReadState<Outcome> {
         let is_down = |side: usize| {
             self.hidden[side].outage > 0 || self.views.sites[side].etcd.health.revision.is_none()
         };
         if is_down(SOURCE) || is_down(DESTINATION) {
-            return Seen::Unreachable(Failure::default());
+            return ReadState::Unreachable(Failure::default());
         }
         let source = self.hidden[SOURCE].data;
         let revision = self.hidden[DESTINATION].data.revision + 1;
         self.hidden[DESTINATION].data = Data { revision, last_write: revision, ..source };
         self.show_data(DESTINATION);
-        Seen::Known(Outcome::TailSent(Handover { source: source.revision, destination: revision }))
+        ReadState::Known(Outcome::TailSent(Handover {
+            source: source.revision,
+            destination: revision,
+        }))
     }
 
     fn recreate_nodes(&mut self, side: usize, names: &[String]) {
@@ -263,7 +266,12 @@ fn roots(view: &mut SiteView) -> impl Iterator<Item = &mut Root> {
         .chain(roots.cluster.as_mut().map(|cluster| &mut cluster.root))
 }
 
-fn pause(view: &mut SiteView, side: Side, run: Option<&str>, since: Timestamp) -> Seen<Outcome> {
+fn pause(
+    view: &mut SiteView,
+    side: Side,
+    run: Option<&str>,
+    since: Timestamp,
+) -> ReadState<Outcome> {
     let differs = |root: &&mut Root| {
         root.paused_until.is_some() != run.is_some() || (run.is_none() && root.run_pause.is_some())
     };
@@ -272,9 +280,9 @@ fn pause(view: &mut SiteView, side: Side, run: Option<&str>, since: Timestamp) -
         root.run_pause = run.map(|run| RunPause { run: run.to_owned(), original: None, since });
     }
     if view.reconciliation.is_paused == run.is_some() {
-        return Seen::Known(Outcome::Unchanged);
+        return ReadState::Known(Outcome::Unchanged);
     }
-    Seen::Pending(Wait::PauseUnconfirmed { side, gaps: String::new() }.into())
+    ReadState::Pending(Wait::PauseUnconfirmed { side, gaps: String::new() }.into())
 }
 
 fn mark(meta: &mut Meta, run: &str) {

@@ -5,7 +5,7 @@ use hcp_etcd::backup::Backup;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use serde_json::{Value, from_value, json};
 
-use crate::runbooks::data::decision::{Seen, SiteView};
+use crate::runbooks::data::decision::{ReadState, SiteView};
 use crate::runbooks::data::location::Location;
 use crate::runbooks::data::view::inventory::{HostedNode, Inventory};
 use crate::runbooks::data::view::machines::CapiObject;
@@ -115,9 +115,9 @@ pub(crate) fn operator(version: &str) -> Operator {
 /// Returns a management cluster with nothing but HyperShift.
 pub(crate) fn destination() -> SiteView {
     SiteView {
-        identity: Seen::Known("destination".to_owned()),
-        operator: Seen::Known(Some(Ok(operator("4.18")))),
-        keys: vec![("key".to_owned(), Seen::Known(None))],
+        identity: ReadState::Known("destination".to_owned()),
+        operator: ReadState::Known(Some(Ok(operator("4.18")))),
+        keys: vec![("key".to_owned(), ReadState::Known(None))],
         ..SiteView::empty()
     }
 }
@@ -126,18 +126,21 @@ pub(crate) fn destination() -> SiteView {
 pub(crate) fn source() -> SiteView {
     let owners = [machine_set("workers-1"), read("MachineHealthCheck", "workers", json!({}))];
     SiteView {
-        identity: Seen::Known("source".to_owned()),
-        roots: Seen::Known(Roots { cluster: Some(cluster()), pools: vec![pool()] }),
-        namespace: Seen::Known(Some(Namespace { uid: "old".to_owned(), ..Namespace::default() })),
-        machines: Seen::Known(MACHINES.map(machine).into_iter().chain(owners).collect()),
-        inventory: Seen::Known(Inventory {
+        identity: ReadState::Known("source".to_owned()),
+        roots: ReadState::Known(Roots { cluster: Some(cluster()), pools: vec![pool()] }),
+        namespace: ReadState::Known(Some(Namespace {
+            uid: "old".to_owned(),
+            ..Namespace::default()
+        })),
+        machines: ReadState::Known(MACHINES.map(machine).into_iter().chain(owners).collect()),
+        inventory: ReadState::Known(Inventory {
             nodes: MACHINES.map(node).into(),
             ..Inventory::default()
         }),
-        shared_settings: Seen::Known(vec![secret("key", "a2V5"), secret("ssh-key", "c3No")]),
-        plane_settings: Seen::Known(vec![secret("root-ca", "Y2E=")]),
-        signers: Seen::Known([("root-ca".to_owned(), hash(&"ca".into()))].into()),
-        keys: vec![("key".to_owned(), Seen::Known(Some(hash(&"a2V5".into()))))],
+        shared_settings: ReadState::Known(vec![secret("key", "a2V5"), secret("ssh-key", "c3No")]),
+        plane_settings: ReadState::Known(vec![secret("root-ca", "Y2E=")]),
+        signers: ReadState::Known([("root-ca".to_owned(), hash(&"ca".into()))].into()),
+        keys: vec![("key".to_owned(), ReadState::Known(Some(hash(&"a2V5".into()))))],
         ..destination()
     }
 }

@@ -7,7 +7,7 @@ use hcp_etcd::backup::Backup;
 
 use super::attempt::{Exit, attempt};
 use super::world::World;
-use crate::runbooks::data::decision::{Decision, Next, Views};
+use crate::runbooks::data::decision::{Decision, EngineRequest, Views};
 use crate::runbooks::data::error::{Fault, RunbookError};
 
 #[derive(Clone)]
@@ -37,8 +37,8 @@ impl SharedWorld {
         }
         match attempt(&mut world, run, decide, &mut |_, _| false) {
             Ok(done) => Ok(done),
-            Err(Exit::Stopped(Next::Refuse(refusals))) => Err(Fault::Refused(refusals)),
-            Err(Exit::Stopped(Next::Wait(wait))) => {
+            Err(Exit::Stopped(EngineRequest::Refuse(refusals))) => Err(Fault::Refused(refusals)),
+            Err(Exit::Stopped(EngineRequest::Wait(wait))) => {
                 world.tick();
                 Err(Fault::Waiting(wait))
             }

@@ -10,7 +10,7 @@ use hcp_core::jiff::Timestamp;
 use hcp_etcd::backup::Backup;
 
 use super::samples;
-use crate::runbooks::data::decision::{Decision, Failure, Part, Probe, Seen, SiteView, Views};
+use crate::runbooks::data::decision::{Decision, Failure, Part, Probe, ReadState, SiteView, Views};
 use crate::runbooks::data::effect::ScriptArguments;
 use crate::runbooks::data::location::Side;
 use crate::runbooks::data::view::network::NetworkPod;
@@ -106,7 +106,7 @@ pub(crate) struct World {
 }
 
 /// The world keeps its state in views whose parts are all known.
-impl<T> Deref for Seen<T> {
+impl<T> Deref for ReadState<T> {
     type Target = T;
 
     fn deref(&self) -> &T {
@@ -115,7 +115,7 @@ impl<T> Deref for Seen<T> {
     }
 }
 
-impl<T> DerefMut for Seen<T> {
+impl<T> DerefMut for ReadState<T> {
     fn deref_mut(&mut self) -> &mut T {
         let Self::Known(value) = self else { unreachable!("the world knows every part") };
         value
@@ -193,7 +193,7 @@ impl World {
             return decide(&self.views, self.now);
         };
         let mut dark = SiteView::unreachable();
-        dark.keys.push(("key".to_owned(), Seen::Unreachable(Failure::default())));
+        dark.keys.push(("key".to_owned(), ReadState::Unreachable(Failure::default())));
         let real = replace(&mut self.views.sites[down], dark);
         let decision = decide(&self.views, self.now);
         self.views.sites[down] = real;
@@ -205,12 +205,12 @@ impl World {
         let side = side.index();
         match part {
             Part::Probe(probe @ Probe::UsesUrl(_)) => {
-                self.views.probes[side].push((probe, Seen::Known(self.uses_urls)));
+                self.views.probes[side].push((probe, ReadState::Known(self.uses_urls)));
             }
-            Part::Probe(probe) => self.views.probes[side].push((probe, Seen::Known(true))),
-            Part::Key(name) => self.views.sites[side].keys.push((name, Seen::Known(None))),
+            Part::Probe(probe) => self.views.probes[side].push((probe, ReadState::Known(true))),
+            Part::Key(name) => self.views.sites[side].keys.push((name, ReadState::Known(None))),
             Part::WriteAfter(revision) => {
-                self.views.sites[side].writes.push((revision, Seen::Unread));
+                self.views.sites[side].writes.push((revision, ReadState::Unread));
                 self.show_history(side);
             }
             other => unreachable!("{other:?}"),
@@ -260,7 +260,7 @@ impl World {
 
     fn show_history(&mut self, side: usize) {
         for (revision, answer) in &mut self.views.sites[side].writes {
-            *answer = Seen::Known(
+            *answer = ReadState::Known(
                 (self.hidden[side].data.last_write > *revision).then(|| "a write".to_owned()),
             );
         }

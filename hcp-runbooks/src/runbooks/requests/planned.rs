@@ -71,8 +71,8 @@ type Work = BoxFuture<'static, Result<RunResult, Stopped>>;
 
 impl Plan {
     pub(super) async fn new<R: Runbook>(runbook: R, direction: Direction) -> Result<Self, Stopped> {
-        let shell = runbook.shell();
-        let location = shell.connections.location.clone();
+        let plan_state = runbook.plan_state();
+        let location = plan_state.connections.location.clone();
         let (text, plain_text, json, steps, next) = match direction {
             Direction::Run => {
                 let plain = format!("{runbook:#}");
@@ -80,8 +80,8 @@ impl Plan {
                     runbook.to_string(),
                     plain,
                     json!(runbook),
-                    shell.state.listing(),
-                    runbook.advice().into_iter().chain(shell.choices()).collect(),
+                    plan_state.state.listing(),
+                    runbook.advice().into_iter().chain(plan_state.choices()).collect(),
                 )
             }
             Direction::Undo => {
@@ -104,12 +104,12 @@ impl Plan {
             plain_text,
             json,
             next,
-            is_continued: shell.is_continued,
+            is_continued: plan_state.is_continued,
             steps,
-            backup: shell.state.backup().cloned(),
+            backup: plan_state.state.backup().cloned(),
             outage: runbook.estimate().filter(|_| is_forward).map(Estimate::duration),
-            warnings: if is_forward { shell.warnings.clone() } else { Vec::new() },
-            lease: HeldLease { claim: claim(&shell.connections), location },
+            warnings: if is_forward { plan_state.warnings.clone() } else { Vec::new() },
+            lease: HeldLease { claim: claim(&plan_state.connections), location },
             start: Box::new(move |progress| drive(runbook, direction, progress)),
         })
     }

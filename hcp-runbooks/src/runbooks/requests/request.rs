@@ -8,9 +8,10 @@ use hcp_etcd::backup::BackupStore;
 use kube::Client;
 
 use super::planned::Planned;
-use super::run_inputs::{Order, Task, Wish};
+use super::run_inputs::{RunInputs, RunSettings, Task};
 use super::runs::{Runs, Turn};
 use crate::objects::Keys;
+use crate::runbooks::adapter::bundle::Bundle;
 use crate::runbooks::adapter::process::Process;
 use crate::runbooks::data::error::Stopped;
 use crate::runbooks::data::options::{MoveChoices, RecoverChoices, RestoreChoices, RunOptions};
@@ -20,13 +21,13 @@ use crate::runbooks::tasks::recover::SourceIsOff;
 /// A restore, a move or a recovery that has not been planned yet. `C` is the type of its choices.
 #[must_use = "a request does nothing by itself"]
 pub struct Request<C> {
-    order: Order,
+    inputs: RunInputs,
     choices: PhantomData<C>,
 }
 
 /// A [`Request`] with a key. However often you plan it or give it a turn, it happens once.
 #[must_use = "a request does nothing by itself"]
-pub struct Once(Order);
+pub struct Once(RunInputs);
 
 /// Gives the etcd of `cluster`, such as `clusters/prod`, the data of a backup. All later writes are lost.
 ///
@@ -80,7 +81,7 @@ pub fn recover(
 
 impl<C> Request<C> {
     fn new(clients: &[&Client], cluster: &dyn Display, store: &BackupStore, task: Task) -> Self {
-        let order = Order {
+        let inputs = RunInputs {
             clients: clients.iter().copied().cloned().collect(),
             cluster: cluster.to_string(),
             store: store.clone(),
@@ -89,27 +90,31 @@ impl<C> Request<C> {
             bundle: None,
             hub: None,
             encryption_keys: Keys::default(),
-            wish: Wish { task, direction: Direction::Run, options: RunOptions::default() },
+            settings: RunSettings {
+                task,
+                direction: Direction::Run,
+                options: RunOptions::default(),
+            },
         };
-        Self { order, choices: PhantomData }
+        Self { inputs, choices: PhantomData }
     }
 
     /// Sets the options that all runbooks have.
     pub fn options(mut self, options: RunOptions) -> Self {
-        self.order.wish.options = options;
+        self.inputs.settings.options = options;
         self
     }
 
     /// Names who runs this, such as `USER@HOST`. A second process gets the name in its refusal.
     pub fn user(mut self, name: impl Into<String>) -> Self {
-        self.order.user = Some(name.into());
+        self.inputs.user = Some(name.into());
         self
     }
 
     /// With `true`, takes the unfinished run back. A finished run cannot be undone, and a key
     /// undoes only its own run.
     pub const fn undo(mut self, undo: bool) -> Self {
-        self.order.wish.direction = if undo { Direction::Undo } else { Direction::Run };
+        self.inputs.settings.direction = if undo { Direction::Undo } else { Direction::Run };
         self
     }
 
@@ -119,8 +124,8 @@ impl<C> Request<C> {
     /// delete it. So the client must be allowed to get, create and update Leases there. An unfinished
     /// run without a key gets this one. One with another key must end first.
     pub fn once(mut self, key: impl Into<String>) -> Once {
-        self.order.key = Some(key.into());
-        Once(self.order)
+        self.inputs.key = Some(key.into());
+        Once(self.inputs)
     }
 
     /// Plans the run, or its continuation. Changes nothing.
@@ -131,11 +136,11 @@ impl<C> Request<C> {
     /// # Errors
     /// [`Stopped`] with each obstacle.
     pub async fn plan(self) -> Result<Planned, Stopped> {
-        Once(self.order).plan().await
+        Once(self.inputs).plan().await
     }
 
     fn with_task(mut self, task: Task) -> Self {
-        self.order.wish.task = task;
+        self.inputs.settings.task = task;
         self
     }
 }
@@ -156,15 +161,15 @@ impl Request<MoveChoices> {
     /// Names the hub of MCE or ACM, if it is neither the source nor the destination. The move then
     /// keeps the cluster attached to it. Give the same hub to each process.
     pub fn hub(mut self, hub: &Client) -> Self {
-        self.order.hub = Some(hub.clone());
+        self.inputs.hub = Some(hub.clone());
         self
     }
 
     /// Also writes bundles; see [`MoveCluster::with_bundle`](crate::runbooks::MoveCluster::with_bundle).
     #[deprecated(since = "0.1.1", note = "give the store recipients, for whole backups")]
     #[doc(hidden)]
-    pub fn bundle(mut self, bundle: crate::runbooks::adapter::bundle::Bundle) -> Self {
-        self.order.bundle = Some(bundle);
+    pub fn bundle(mut self, bundle: Bundle) -> Self {
+        self.inputs.bundle = Some(bundle);
         self
     }
 }
@@ -178,7 +183,7 @@ impl Request<RecoverChoices> {
     /// Adds aescbc keys that are newer than the objects in the backup. The recovery uses only those
     /// that the data need. Give them to each process.
     pub fn encryption_keys(mut self, keys: Keys) -> Self {
-        self.order.encryption_keys.0.extend(keys.0);
+        self.inputs.encryption_keys.0.extend(keys.0);
         self
     }
 }
@@ -209,7 +214,7 @@ impl Once {
 
 impl<C> fmt::Debug for Request<C> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("Request").field(&self.order).finish()
+        f.debug_tuple("Request").field(&self.inputs).finish()
     }
 }
 

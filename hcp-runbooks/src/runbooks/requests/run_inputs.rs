@@ -1,4 +1,4 @@
-//! [`Order`]: finds the runbook for a request, and plans it.
+//! [`RunInputs`]: finds the runbook for a request, and plans it.
 
 use std::fmt;
 use std::time::Duration;
@@ -29,15 +29,15 @@ use crate::runbooks::engine::key::{Key, Use};
 use crate::runbooks::engine::step_loop;
 use crate::runbooks::procedures::move_cluster::state::MoveState;
 use crate::runbooks::procedures::recover::state::RecoverState;
-use crate::runbooks::procedures::restore::plan::Unfinished;
+use crate::runbooks::procedures::restore::plan::ResumeMode;
 use crate::runbooks::procedures::restore::state::RestoreState;
-use crate::runbooks::tasks::backup_selector::Wanted;
+use crate::runbooks::tasks::backup_selector::BackupSelector;
 use crate::runbooks::tasks::move_cluster::{MoveCluster, MovePlan};
 use crate::runbooks::tasks::recover::RecoverCluster;
 use crate::runbooks::tasks::restore::RestoreInPlace;
 
 #[derive(Clone)]
-pub(super) struct Order {
+pub(super) struct RunInputs {
     /// The client of the management cluster, or those of the source and the destination.
     pub(super) clients: Vec<Client>,
     pub(super) cluster: String,
@@ -48,12 +48,12 @@ pub(super) struct Order {
     /// The person or the program that others see as the holder of the Lease.
     pub(super) user: Option<String>,
     pub(super) encryption_keys: Keys,
-    pub(super) wish: Wish,
+    pub(super) settings: RunSettings,
 }
 
-/// The part of an order that a caller can change during a run.
+/// The part of the inputs that a caller can change during a run.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Wish {
+pub(super) struct RunSettings {
     pub(super) task: Task,
     pub(super) direction: Direction,
     pub(super) options: RunOptions,
@@ -76,20 +76,20 @@ impl Task {
     }
 }
 
-impl Order {
+impl RunInputs {
     pub(super) fn connect(&self, process: &Process) -> Result<Connections, NameError> {
         let location = Location::parse(&self.cluster)?;
         let clients: Vec<_> = self.clients.iter().collect();
-        let mut connections = match self.wish.task {
+        let mut connections = match self.settings.task {
             Task::Restore(_) | Task::Move(_) => Connections::new(&clients, location, &self.store),
             Task::Recover(_) => Connections::to_recover(clients[0], location, &self.store),
         };
-        connections.options = self.wish.options.clone();
+        connections.options = self.settings.options.clone();
         connections.process = process.clone();
         connections.process.holder.extend(self.user.iter().flat_map(|user| [" (", user, ")"]));
         connections.bundle.clone_from(&self.bundle);
         connections.amendments.keys = self.encryption_keys.clone();
-        if let Task::Recover(choices) = &self.wish.task {
+        if let Task::Recover(choices) = &self.settings.task {
             connections.amendments.release.clone_from(&choices.release);
         }
         connections.set_hub(self.hub.as_ref());
@@ -98,7 +98,7 @@ impl Order {
 
     /// Finds out what has become of the key.
     pub(super) async fn key_use(&self, connections: &Connections) -> Result<Use, Fault> {
-        match self.wish.task {
+        match self.settings.task {
             Task::Restore(_) => self.key_use_of::<RestoreState>(connections).await,
             Task::Move(_) => self.key_use_of::<MoveState>(connections).await,
             Task::Recover(_) => self.key_use_of::<RecoverState>(connections).await,
@@ -112,7 +112,7 @@ impl Order {
             Some(key) => Key::new::<S>(connections, key)?.find::<S>(&journal).await?,
             None => Use::Unused { unfinished: None },
         };
-        let has_nothing_to_undo = self.wish.direction == Direction::Undo
+        let has_nothing_to_undo = self.settings.direction == Direction::Undo
             && match &found {
                 // A run gets its key just before its first step. A key must not undo another run.
                 Use::Unused { .. } => journal.unfinished::<S>().await?.is_none_or(|entry| {
@@ -152,12 +152,12 @@ impl Order {
 
     /// Adds what is down to the error of a plan that was to resume a run, if the journal can be read.
     async fn with_situation(&self, mut stopped: Stopped, process: &Process) -> Stopped {
-        let resumes = self.wish.direction == Direction::Run && !stopped.has("another-key");
+        let resumes = self.settings.direction == Direction::Run && !stopped.has("another-key");
         if resumes
             && stopped.unfinished.is_none()
             && let Ok(connections) = self.connect(process)
         {
-            stopped.unfinished = match self.wish.task {
+            stopped.unfinished = match self.settings.task {
                 Task::Restore(_) => situation::<RestoreState>(&connections).await,
                 Task::Move(_) => situation::<MoveState>(&connections).await,
                 Task::Recover(_) => situation::<RecoverState>(&connections).await,
@@ -169,17 +169,17 @@ impl Order {
     /// Returns `true` if the members cannot get a local fold, which goes through `pods/exec`.
     async fn must_store_fold(&self, connections: &Connections) -> bool {
         let has_moment = matches!(
-            &self.wish.task,
+            &self.settings.task,
             Task::Restore(RestoreChoices { at: Some(_), .. })
                 | Task::Recover(RecoverChoices { at: Some(_), .. })
         );
-        if !has_moment || self.wish.direction == Direction::Undo {
+        if !has_moment || self.settings.direction == Direction::Undo {
             return false;
         }
         let may_exec = step_loop::attempt(connections, "", |views, now| {
-            views.site(connections.home, now).probe(Probe::MayExec)
+            views.reader(connections.home, now).probe(Probe::MayExec)
         });
-        match self.wish.options.delivery {
+        match self.settings.options.delivery {
             Delivery::Auto => matches!(may_exec.await, Err(Fault::Refused(_))),
             other => other == Delivery::PresignedUrl,
         }
@@ -196,7 +196,7 @@ impl Order {
             let stored = self.store.fold(&self.cluster, Moment::Revision(revision)).boxed().await;
             let stored = stored.map_err(|error| Fault::from(error).describe(&location))?;
             if let Task::Restore(RestoreChoices { backup, at, .. })
-            | Task::Recover(RecoverChoices { backup, at, .. }) = &mut self.wish.task
+            | Task::Recover(RecoverChoices { backup, at, .. }) = &mut self.settings.task
             {
                 (*backup, *at) = (Some(stored.id().to_owned()), None);
             }
@@ -207,23 +207,23 @@ impl Order {
     async fn find(&self, connections: Connections) -> Result<Planned, Stopped> {
         let location = connections.location.clone();
         let describe = |fault: Fault| fault.describe(&location);
-        let is_anew = matches!(&self.wish.task, Task::Restore(choices) if choices.anew)
-            && self.wish.direction == Direction::Run;
-        let unfinished = match self.key_use(&connections).await.map_err(describe)? {
+        let is_anew = matches!(&self.settings.task, Task::Restore(choices) if choices.anew)
+            && self.settings.direction == Direction::Run;
+        let resume_mode = match self.key_use(&connections).await.map_err(describe)? {
             Use::Ended(result) => return Ok(Planned::Ended(result)),
-            Use::Unused { .. } if is_anew => Unfinished::Replace,
+            Use::Unused { .. } if is_anew => ResumeMode::Replace,
             Use::Unused { unfinished: Some(key) } => {
                 return Err(describe(Refusal::AnotherKey { key }.into()));
             }
-            _ if self.wish.direction == Direction::Undo => Unfinished::Undo,
+            _ if self.settings.direction == Direction::Undo => ResumeMode::Undo,
             // A Job that starts again must not replace its own restore.
-            Use::Running | Use::Unused { unfinished: None } => Unfinished::Continue,
+            Use::Running | Use::Unused { unfinished: None } => ResumeMode::Continue,
         };
-        match &self.wish.task {
+        match &self.settings.task {
             Task::Restore(choices) => {
-                let wanted = wanted(&connections, choices.backup.as_deref(), choices.at).await;
+                let selector = selector(&connections, choices.backup.as_deref(), choices.at).await;
                 self.ready(
-                    RestoreInPlace::find(connections, wanted.map_err(describe)?, unfinished)
+                    RestoreInPlace::find(connections, selector.map_err(describe)?, resume_mode)
                         .boxed()
                         .await?,
                 )
@@ -239,9 +239,9 @@ impl Order {
                 }
             }
             Task::Recover(choices) => {
-                let wanted = wanted(&connections, choices.backup.as_deref(), choices.at).await;
+                let selector = selector(&connections, choices.backup.as_deref(), choices.at).await;
                 let plan =
-                    RecoverCluster::find(connections, wanted.map_err(describe)?).boxed().await;
+                    RecoverCluster::find(connections, selector.map_err(describe)?).boxed().await;
                 let plan = plan.map_err(describe)?;
                 self.ready(if choices.leave_silent_nodes {
                     plan.leaving_silent_nodes()
@@ -254,17 +254,18 @@ impl Order {
     }
 
     async fn ready<R: Runbook>(&self, mut runbook: R) -> Result<Planned, Stopped> {
-        runbook.shell_mut().key.clone_from(&self.key);
-        let shell = runbook.shell();
+        runbook.plan_state_mut().key.clone_from(&self.key);
+        let plan_state = runbook.plan_state();
         if self.key.is_some() {
-            let home = shell.connections.home;
-            let may_record =
-                step_loop::attempt(&shell.connections, shell.state.run(), |views, now| {
-                    views.site(home, now).probe(Probe::MayRecordKey)
-                });
-            may_record.await.map_err(|fault| shell.describe(fault))?;
+            let home = plan_state.connections.home;
+            let may_record = step_loop::attempt(
+                &plan_state.connections,
+                plan_state.state.run(),
+                |views, now| views.reader(home, now).probe(Probe::MayRecordKey),
+            );
+            may_record.await.map_err(|fault| plan_state.describe(fault))?;
         }
-        Ok(Planned::Ready(Box::new(Plan::new(runbook, self.wish.direction).await?)))
+        Ok(Planned::Ready(Box::new(Plan::new(runbook, self.settings.direction).await?)))
     }
 }
 
@@ -273,24 +274,24 @@ async fn situation<S: Stored>(connections: &Connections) -> Option<&'static str>
     Some(read.ok()?.ok()??.state.situation())
 }
 
-async fn wanted(
+async fn selector(
     connections: &Connections,
     backup: Option<&str>,
     at: Option<Moment>,
-) -> Result<Wanted, Fault> {
+) -> Result<BackupSelector, Fault> {
     match at {
         Some(_) if backup.is_some() => Err(Refusal::BackupAndMoment.into()),
-        Some(moment) => Ok(Wanted::At(moment)),
-        None => Ok(Wanted::named(connections.named(backup).await?.as_ref())),
+        Some(moment) => Ok(BackupSelector::At(moment)),
+        None => Ok(BackupSelector::named(connections.named(backup).await?.as_ref())),
     }
 }
 
-impl fmt::Debug for Order {
+impl fmt::Debug for RunInputs {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Order")
+        f.debug_struct("RunInputs")
             .field("cluster", &self.cluster)
             .field("key", &self.key)
-            .field("wish", &self.wish)
+            .field("settings", &self.settings)
             .finish_non_exhaustive()
     }
 }

@@ -17,7 +17,7 @@ use hcp_etcd::{Clock as _, SystemClock};
 use tokio::time::{Instant, timeout};
 
 use super::planned::{HeldLease, Planned};
-use super::run_inputs::{Order, Wish};
+use super::run_inputs::{RunInputs, RunSettings};
 use super::status::{RunPhase, RunStatus};
 use crate::runbooks::adapter::process::Process;
 use crate::runbooks::data::error::{Fault, RunbookError, Stopped};
@@ -59,7 +59,7 @@ struct Slot {
 }
 
 struct Run {
-    wish: Wish,
+    settings: RunSettings,
     process: Process,
     /// `None` if the name of the cluster is wrong.
     lease: Option<HeldLease>,
@@ -98,15 +98,15 @@ impl Runs {
         join_all(stops).await.into_iter().collect()
     }
 
-    pub(super) async fn turn(&self, order: Order, time: Duration) -> Result<Turn, Stopped> {
+    pub(super) async fn turn(&self, inputs: RunInputs, time: Duration) -> Result<Turn, Stopped> {
         let begun = Instant::now();
-        let id = (order.wish.task.runbook(), order.cluster.clone(), order.key.clone());
+        let id = (inputs.settings.task.runbook(), inputs.cluster.clone(), inputs.key.clone());
         let slot = self.slot(&id);
         let mut slot = slot.lock().await;
-        let kept = slot.take().filter(|run| run.wish == order.wish && !run.is_over());
+        let kept = slot.take().filter(|run| run.settings == inputs.settings && !run.is_over());
         let run = match kept {
             Some(run) => slot.insert(run),
-            None => slot.insert(Run::new(order, self.process.for_run(&id))),
+            None => slot.insert(Run::new(inputs, self.process.for_run(&id))),
         };
         if let Err(stopped) = run.advance(time.saturating_sub(begun.elapsed())).await {
             *slot = None;
@@ -127,16 +127,16 @@ impl Runs {
 }
 
 impl Run {
-    fn new(order: Order, process: Process) -> Self {
-        let lease = order.connect(&process).ok().map(|connections| HeldLease {
+    fn new(inputs: RunInputs, process: Process) -> Self {
+        let lease = inputs.connect(&process).ok().map(|connections| HeldLease {
             claim: claim(&connections),
             location: connections.location,
         });
         let status = Arc::new(Mutex::new(RunStatus::planning()));
         Self {
-            wish: order.wish.clone(),
+            settings: inputs.settings.clone(),
             lease,
-            work: Some(work(order, process.clone(), status.clone()).boxed()),
+            work: Some(work(inputs, process.clone(), status.clone()).boxed()),
             process,
             status,
             due: Instant::now(),
@@ -176,17 +176,17 @@ impl Run {
             }
             RunPhase::Refused | RunPhase::Finished | RunPhase::Undone => None,
         };
-        Turn { status, direction: self.wish.direction, time: SystemClock.now(), again_after }
+        Turn { status, direction: self.settings.direction, time: SystemClock.now(), again_after }
     }
 }
 
 /// Plans and runs, and keeps the status up to date. Fails only if the state of the run is unknown.
 async fn work(
-    order: Order,
+    inputs: RunInputs,
     process: Process,
     status: Arc<Mutex<RunStatus>>,
 ) -> Result<(), Stopped> {
-    let ended = match order.plan(&process).boxed().await {
+    let ended = match inputs.plan(&process).boxed().await {
         Ok(Planned::Ended(result)) => Ok(*result),
         Ok(Planned::Ready(plan)) => {
             lock(&status).note_plan(&plan);
@@ -196,9 +196,9 @@ async fn work(
         Err(stopped) => Err(stopped),
     };
     match ended {
-        Ok(result) => *lock(&status) = RunStatus::ended(order.wish.task.runbook(), result),
+        Ok(result) => *lock(&status) = RunStatus::ended(inputs.settings.task.runbook(), result),
         Err(stopped) => {
-            let Some(phase) = phase_after(&order, &process, &stopped).await else {
+            let Some(phase) = phase_after(&inputs, &process, &stopped).await else {
                 return Err(stopped);
             };
             lock(&status).note_stop(phase, &stopped);
@@ -208,13 +208,13 @@ async fn work(
 }
 
 /// Returns `None` if a request has failed that says nothing about the run.
-async fn phase_after(order: &Order, process: &Process, stopped: &Stopped) -> Option<RunPhase> {
+async fn phase_after(inputs: &RunInputs, process: &Process, stopped: &Stopped) -> Option<RunPhase> {
     if stopped.is_retryable() {
         let is_taken = matches!(stopped.error, RunbookError::Taken { .. });
         return (is_taken || !stopped.reasons.is_empty()).then_some(RunPhase::Waiting);
     }
-    let Ok(connections) = order.connect(process) else { return Some(RunPhase::Refused) };
-    match order.key_use(&connections).await {
+    let Ok(connections) = inputs.connect(process) else { return Some(RunPhase::Refused) };
+    match inputs.key_use(&connections).await {
         Ok(Use::Running) => Some(RunPhase::Stuck),
         // Another process has ended the run just now. The next turn finds the result.
         Ok(Use::Ended(_)) => Some(RunPhase::Waiting),

@@ -137,11 +137,11 @@ impl RunStatus {
 
     pub(super) fn with_conditions(
         mut self,
-        wish: Direction,
+        direction: Direction,
         previous: &[Condition],
         now: Timestamp,
     ) -> Self {
-        let (standing, id) = match (self.phase, wish) {
+        let (standing, id) = match (self.phase, direction) {
             (RunPhase::Running, _) => (Standing::Progressing, "running"),
             (RunPhase::Waiting, _) => (Standing::Progressing, "waiting"),
             (RunPhase::Refused, _) => (Standing::Failed, "refused"),

@@ -1,7 +1,7 @@
 //! Checks that the names, addresses and ports of a cluster can follow it, and takes them from a side.
 
 use super::sides::Sides;
-use crate::runbooks::data::decision::{Decision, Site, refuse_each};
+use crate::runbooks::data::decision::{Decision, SideReader, refuse_each};
 use crate::runbooks::data::effect::{Effect, joined};
 use crate::runbooks::data::reason::Refusal;
 use crate::runbooks::data::view::addresses::ExternalDns;
@@ -9,8 +9,8 @@ use crate::runbooks::data::view::object::ids;
 use crate::runbooks::data::view::roots::Cluster;
 
 /// Returns the node ports that move with a cluster.
-pub(crate) fn node_ports(site: Site<'_>) -> Decision<Vec<i64>> {
-    let moving = site.plane_settings()?.iter().filter(|setting| setting.is_portable);
+pub(crate) fn node_ports(reader: SideReader<'_>) -> Decision<Vec<i64>> {
+    let moving = reader.plane_settings()?.iter().filter(|setting| setting.is_portable);
     Ok(moving.flat_map(|service| &service.node_ports).copied().collect())
 }
 
@@ -41,10 +41,13 @@ pub(crate) fn obstacle(sides: Sides<'_>, cluster: &Cluster) -> Decision<Option<S
 }
 
 /// Returns the names that external DNS on this side deletes with their routes and load balancers.
-pub(crate) fn managed_names<'a>(site: Site<'_>, cluster: &'a Cluster) -> Decision<Vec<&'a String>> {
+pub(crate) fn managed_names<'a>(
+    reader: SideReader<'_>,
+    cluster: &'a Cluster,
+) -> Decision<Vec<&'a String>> {
     let mut names = Vec::new();
     for name in cluster.addresses.routed_names() {
-        if site.external_dns()?.covers(name) {
+        if reader.external_dns()?.covers(name) {
             names.push(name);
         }
     }
@@ -81,17 +84,17 @@ fn dns_problem(names: &[&String], old: &ExternalDns, new: &ExternalDns) -> Optio
 }
 
 /// Deletes the load balancers and routes of a side, so that DNS can follow the other one.
-pub(crate) fn unpublish(site: Site<'_>) -> Decision {
-    let balancers = site.load_balancers()?.iter().filter(|service| !service.is_deleted);
-    site.apply(Effect::Delete(ids(balancers)))?;
+pub(crate) fn unpublish(reader: SideReader<'_>) -> Decision {
+    let balancers = reader.load_balancers()?.iter().filter(|service| !service.is_deleted);
+    reader.apply(Effect::Delete(ids(balancers)))?;
     // Routes come last, because another server serves them, which may be down.
-    site.apply(Effect::Delete(ids(site.routes()?.iter().filter(|route| !route.is_deleted))))
+    reader.apply(Effect::Delete(ids(reader.routes()?.iter().filter(|route| !route.is_deleted))))
 }
 
 /// Returns `true` if a side has routes or load balancers, or needs none.
-pub(crate) fn is_published(site: Site<'_>) -> Decision<bool> {
-    Ok(site.load_balancers()?.len() + site.routes()?.len() > 0
-        || site.cluster()?.is_some_and(|cluster| cluster.addresses.has_only_node_ports))
+pub(crate) fn is_published(reader: SideReader<'_>) -> Decision<bool> {
+    Ok(reader.load_balancers()?.len() + reader.routes()?.len() > 0
+        || reader.cluster()?.is_some_and(|cluster| cluster.addresses.has_only_node_ports))
 }
 
 #[cfg(test)]

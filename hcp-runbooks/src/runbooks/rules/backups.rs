@@ -3,27 +3,30 @@
 use hcp_etcd::ClusterId;
 use hcp_etcd::backup::{Backup, Flaw, Flawed, Loss};
 
-use crate::runbooks::data::decision::{Decision, Site, refuse, refuse_each};
+use crate::runbooks::data::decision::{Decision, SideReader, refuse, refuse_each};
 use crate::runbooks::data::reason::Refusal;
 
 /// Returns the backups, the newest first. Refuses if this version cannot read one, which may be the newest.
-pub(crate) fn all(site: Site<'_>) -> Decision<&[Backup]> {
-    let mut flawed = site.flawed_backups()?.iter();
+pub(crate) fn all(reader: SideReader<'_>) -> Decision<&[Backup]> {
+    let mut flawed = reader.flawed_backups()?.iter();
     if let Some(newer) = flawed.find(|entry| matches!(entry.flaw, Flaw::NewerFormat { .. })) {
         return refuse(Refusal::NewerManifest { manifest: newer.manifest.clone() });
     }
-    Ok(site.backups()?)
+    Ok(reader.backups()?)
 }
 
 /// Returns the flawed entries of the store that may be newer than the chosen backup, or all without one.
-pub(crate) fn in_doubt<'a>(site: Site<'a>, chosen: Option<&Backup>) -> Decision<Vec<&'a Flawed>> {
-    let flawed = site.flawed_backups()?.iter();
+pub(crate) fn in_doubt<'a>(
+    reader: SideReader<'a>,
+    chosen: Option<&Backup>,
+) -> Decision<Vec<&'a Flawed>> {
+    let flawed = reader.flawed_backups()?.iter();
     Ok(flawed.filter(|entry| chosen.is_none_or(|chosen| entry.may_be_newer_than(chosen))).collect())
 }
 
 /// Refuses if a flawed entry of the store may be newer than the chosen backup, or is all that it has.
-pub(crate) fn none_is_skipped(site: Site<'_>, chosen: Option<&Backup>) -> Decision {
-    let skipped = in_doubt(site, chosen)?.into_iter().next();
+pub(crate) fn none_is_skipped(reader: SideReader<'_>, chosen: Option<&Backup>) -> Decision {
+    let skipped = in_doubt(reader, chosen)?.into_iter().next();
     refuse_each(skipped.map(|entry| Refusal::NewestInDoubt { entry: entry.to_string() }))
 }
 

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 
 use super::sides::Sides;
-use crate::runbooks::data::decision::{Decision, Site, refuse_each};
+use crate::runbooks::data::decision::{Decision, SideReader, refuse_each};
 use crate::runbooks::data::effect::{Effect, Removal};
 use crate::runbooks::data::reason::Refusal;
 use crate::runbooks::data::view::object::{
@@ -25,29 +25,29 @@ fn belongs(setting: &Meta, roots: &[&Root]) -> bool {
         || (is_owned && !roots.iter().any(|root| is_in(&root.named_in_status)))
 }
 
-fn of_roots<'a>(site: Site<'a>, roots: &[&Root]) -> Decision<Vec<&'a Setting>> {
-    Ok(site.shared_settings()?.iter().filter(|setting| belongs(&setting.meta, roots)).collect())
+fn of_roots<'a>(reader: SideReader<'a>, roots: &[&Root]) -> Decision<Vec<&'a Setting>> {
+    Ok(reader.shared_settings()?.iter().filter(|setting| belongs(&setting.meta, roots)).collect())
 }
 
 fn of_source(sides: Sides<'_>) -> Decision<Vec<&Setting>> {
     of_roots(sides.source, &roots_of(sides.source)?)
 }
 
-pub(crate) fn roots_of(site: Site<'_>) -> Decision<Vec<&Root>> {
-    Ok(site.roots()?.all().collect())
+pub(crate) fn roots_of(reader: SideReader<'_>) -> Decision<Vec<&Root>> {
+    Ok(reader.roots()?.all().collect())
 }
 
 /// Returns the objects of the control-plane namespace that no operator can make again.
-fn of_plane(site: Site<'_>) -> Decision<impl Iterator<Item = &Setting>> {
-    Ok(site.plane_settings()?.iter().filter(|setting| setting.is_portable))
+fn of_plane(reader: SideReader<'_>) -> Decision<impl Iterator<Item = &Setting>> {
+    Ok(reader.plane_settings()?.iter().filter(|setting| setting.is_portable))
 }
 
 /// Returns all settings that move.
-pub(crate) fn moving(site: Site<'_>) -> Decision<Vec<ObjectId>> {
-    let roots = roots_of(site)?;
+pub(crate) fn moving(reader: SideReader<'_>) -> Decision<Vec<ObjectId>> {
+    let roots = roots_of(reader)?;
     let shared =
-        site.metas_of_shared_settings()?.into_iter().filter(|setting| belongs(setting, &roots));
-    Ok([ids(shared), ids(of_plane(site)?)].concat())
+        reader.metas_of_shared_settings()?.into_iter().filter(|setting| belongs(setting, &roots));
+    Ok([ids(shared), ids(of_plane(reader)?)].concat())
 }
 
 /// Copies the settings, or brings the copies up to date.
@@ -155,34 +155,41 @@ pub(crate) fn needless_copies(sides: Sides<'_>, removed: &[&Root]) -> Decision<V
 }
 
 /// Returns the removal of roots that may come back, so all their settings stay.
-pub(crate) fn removal_of_roots(site: Site<'_>, roots: &[&Root]) -> Decision<Removal> {
-    let mut needed = used_by_others(site, &[])?;
-    needed.extend(of_roots(site, roots)?.iter().map(|setting| setting.id().name.as_str()));
+pub(crate) fn removal_of_roots(reader: SideReader<'_>, roots: &[&Root]) -> Decision<Removal> {
+    let mut needed = used_by_others(reader, &[])?;
+    needed.extend(of_roots(reader, roots)?.iter().map(|setting| setting.id().name.as_str()));
     Ok(Removal {
         objects: leaves_first(roots.iter().copied()),
-        kept: endangered(site, roots, &needed)?,
+        kept: endangered(reader, roots, &needed)?,
     })
 }
 
 /// Returns the removal of a whole side. Only the settings that other clusters use stay.
-pub(crate) fn removal_of_side(site: Site<'_>, roots: &[&Root]) -> Decision<Removal> {
-    let objects =
-        [leaves_first(site.machines()?), ids(site.planes()?), leaves_first(roots.iter().copied())]
-            .concat();
-    Ok(Removal { objects, kept: endangered(site, roots, &used_by_others(site, roots)?)? })
+pub(crate) fn removal_of_side(reader: SideReader<'_>, roots: &[&Root]) -> Decision<Removal> {
+    let objects = [
+        leaves_first(reader.machines()?),
+        ids(reader.planes()?),
+        leaves_first(roots.iter().copied()),
+    ]
+    .concat();
+    Ok(Removal { objects, kept: endangered(reader, roots, &used_by_others(reader, roots)?)? })
 }
 
 /// Returns the `needed` settings that the garbage collector would delete with these roots.
-fn endangered(site: Site<'_>, roots: &[&Root], needed: &BTreeSet<&str>) -> Decision<Vec<ObjectId>> {
-    Ok(ids(site.shared_settings()?.iter().filter(|setting| {
+fn endangered(
+    reader: SideReader<'_>,
+    roots: &[&Root],
+    needed: &BTreeSet<&str>,
+) -> Decision<Vec<ObjectId>> {
+    Ok(ids(reader.shared_settings()?.iter().filter(|setting| {
         needed.contains(setting.id().name.as_str())
             && setting.meta.owners.iter().any(|owner| has_uid(roots, &owner.uid))
     })))
 }
 
 /// Returns the names to which all clusters and pools of a side refer, except for `ours`.
-fn used_by_others<'a>(site: Site<'a>, ours: &[&Root]) -> Decision<BTreeSet<&'a str>> {
-    let others = site.all_roots()?.iter().filter(|root| !has_uid(ours, &root.id().uid));
+fn used_by_others<'a>(reader: SideReader<'a>, ours: &[&Root]) -> Decision<BTreeSet<&'a str>> {
+    let others = reader.all_roots()?.iter().filter(|root| !has_uid(ours, &root.id().uid));
     Ok(others.flat_map(|root| &root.named_in_spec).map(|(_, name)| name.as_str()).collect())
 }
 

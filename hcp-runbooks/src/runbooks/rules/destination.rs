@@ -4,10 +4,10 @@ use hcp_core::Operator;
 use hcp_core::version::ReleaseVersion;
 
 use super::hosts;
-use super::refill::etcd_set;
+use super::member_restore::etcd_set;
 use super::sides::Sides;
 use crate::runbooks::data::decision::{
-    Decision, Probe, Site, all_of, if_answered, refuse, refuse_each,
+    Decision, Probe, SideReader, all_of, if_answered, refuse, refuse_each,
 };
 use crate::runbooks::data::reason::Refusal;
 use crate::runbooks::data::view::machines::CapiObject;
@@ -15,8 +15,8 @@ use crate::runbooks::data::view::object::Object;
 use crate::runbooks::data::view::roots::Cluster;
 
 /// Refuses if no operator would start the cluster on this side.
-pub(crate) fn operator_is_up(site: Site<'_>) -> Decision {
-    refuse_each(site.operator_is_down()?.then_some(Refusal::OperatorDown { side: site.side }))
+pub(crate) fn operator_is_up(reader: SideReader<'_>) -> Decision {
+    refuse_each(reader.operator_is_down()?.then_some(Refusal::OperatorDown { side: reader.side }))
 }
 
 pub(crate) fn supports(sides: Sides<'_>, cluster: &Cluster) -> Decision {
@@ -74,7 +74,7 @@ pub(crate) fn has_storage_classes(sides: Sides<'_>) -> Decision {
 pub(crate) fn kinds_are_usable(
     Sides { source, destination, .. }: Sides<'_>,
     machines: &[CapiObject],
-    written: &[Site<'_>],
+    written: &[SideReader<'_>],
 ) -> Decision {
     let hosts = hosts::moving(source)?;
     let objects = source.roots()?.all().map(Object::id).chain(machines.iter().map(Object::id));
@@ -82,6 +82,6 @@ pub(crate) fn kinds_are_usable(
     let mut kinds: Vec<_> = objects.map(|object| object.collection.clone()).collect();
     kinds.dedup();
     let served = kinds.iter().map(|kind| destination.probe(Probe::ServesKind(kind.clone())));
-    let allowed = written.iter().map(|site| site.probe(Probe::Permissions(kinds.clone())));
+    let allowed = written.iter().map(|reader| reader.probe(Probe::Permissions(kinds.clone())));
     all_of(served.chain(allowed).map(|answer| answer.map(drop)))
 }

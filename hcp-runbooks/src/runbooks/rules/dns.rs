@@ -6,7 +6,7 @@
 use hcp_core::jiff::SignedDuration;
 
 use super::addresses::managed_names;
-use crate::runbooks::data::decision::{Decision, Probe, Site, if_answered, wait};
+use crate::runbooks::data::decision::{Decision, Probe, SideReader, if_answered, wait};
 use crate::runbooks::data::effect::Effect;
 use crate::runbooks::data::reason::Wait;
 use crate::runbooks::data::view::addresses::{DnsCache, ExternalDns};
@@ -18,11 +18,11 @@ const UPDATE: SignedDuration = SignedDuration::from_secs(10);
 const REPEAT: SignedDuration = SignedDuration::from_mins(3);
 
 /// Returns the cache of this side's external DNS, if that looks after names of the cluster.
-pub(crate) fn cache(site: Site<'_>, cluster: &Cluster) -> Decision<Option<DnsCache>> {
-    if managed_names(site, cluster)?.is_empty() {
+pub(crate) fn cache(reader: SideReader<'_>, cluster: &Cluster) -> Decision<Option<DnsCache>> {
+    if managed_names(reader, cluster)?.is_empty() {
         return Ok(None);
     }
-    Ok(match site.external_dns()? {
+    Ok(match reader.external_dns()? {
         ExternalDns::Installed { cache, .. } => *cache,
         ExternalDns::Absent | ExternalDns::Hidden => None,
     })
@@ -30,28 +30,32 @@ pub(crate) fn cache(site: Site<'_>, cluster: &Cluster) -> Decision<Option<DnsCac
 
 /// Empties the cache on `site` after the routes of `old` have gone. If the run may not do that, it
 /// waits with the command, unless it `expects_nodes` no longer.
-pub(crate) fn refresh(site: Site<'_>, old: Site<'_>, expects_nodes: bool) -> Decision {
+pub(crate) fn refresh(
+    reader: SideReader<'_>,
+    old: SideReader<'_>,
+    expects_nodes: bool,
+) -> Decision {
     // An etcd that does not answer has its own guard.
-    let Some(live) = if_answered(site.live_nodes())? else { return Ok(()) };
-    let Some(cluster) = site.cluster()? else { return Ok(()) };
-    let Some(own) = cache(site, cluster)? else { return Ok(()) };
+    let Some(live) = if_answered(reader.live_nodes())? else { return Ok(()) };
+    let Some(cluster) = reader.cluster()? else { return Ok(()) };
+    let Some(own) = cache(reader, cluster)? else { return Ok(()) };
     let nodes_use_names =
         !cluster.addresses.is_private && cluster.addresses.of_node_ports.is_empty();
     if nodes_use_names && !live.is_empty() {
         return Ok(());
     }
-    let lacks_nodes = expects_nodes && nodes_use_names && !site.known_nodes()?.is_empty();
+    let lacks_nodes = expects_nodes && nodes_use_names && !reader.known_nodes()?.is_empty();
     let delay =
         if_answered(cache(old, cluster))?.flatten().map(|old| old.interval.min(REPEAT) + UPDATE);
-    let gone = site.listening_since()?.unwrap_or(site.now) + delay.unwrap_or_default();
-    if site.now < gone {
+    let gone = reader.listening_since()?.unwrap_or(reader.now) + delay.unwrap_or_default();
+    if reader.now < gone {
         return wait(Wait::OldRecordsRemain);
     }
     let is_fresh = own.emptied.is_some_and(|emptied| {
-        emptied >= gone && (!lacks_nodes || site.now.duration_since(emptied) < REPEAT)
+        emptied >= gone && (!lacks_nodes || reader.now.duration_since(emptied) < REPEAT)
     });
     let is_done = is_fresh
-        || (site.probe(Probe::MayRestartDns)?
-            && if_answered(site.apply(Effect::RestartDns))?.is_some());
-    if is_done || !lacks_nodes { Ok(()) } else { wait(Wait::DnsCached { side: site.side }) }
+        || (reader.probe(Probe::MayRestartDns)?
+            && if_answered(reader.apply(Effect::RestartDns))?.is_some());
+    if is_done || !lacks_nodes { Ok(()) } else { wait(Wait::DnsCached { side: reader.side }) }
 }

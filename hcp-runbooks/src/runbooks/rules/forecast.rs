@@ -22,13 +22,13 @@ use hcp_etcd::backup::Backup;
 
 pub(crate) use self::changes::replaces_machines;
 pub(crate) use self::sites::compare_sites;
-use crate::runbooks::data::decision::{Decision, Next, Site, refuse_each};
+use crate::runbooks::data::decision::{Decision, EngineRequest, SideReader, refuse_each};
 use crate::runbooks::data::location::Location;
 use crate::runbooks::data::reason::{Reason, Refusal, Risk};
 
 /// The workloads that a run stops on a side.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Stops {
+pub(crate) enum StopScope {
     /// A recovery has no running control plane.
     Nothing,
     /// A restore stops etcd and the API servers, and starts them in the same place.
@@ -49,24 +49,24 @@ pub(crate) struct Forecast {
 
 /// Predicts the outcome of a run. With a backup, this downloads it.
 pub(crate) fn forecast(
-    site: Site<'_>,
-    stops: Stops,
+    reader: SideReader<'_>,
+    scope: StopScope,
     backup: Option<&Arc<Backup>>,
 ) -> Decision<Forecast> {
     let mut found = Forecast::default();
-    if stops != Stops::Nothing {
-        restart::check(site, stops, &mut found)?;
-        neighbours::check(site, stops, &mut found)?;
+    if scope != StopScope::Nothing {
+        restart::check(reader, scope, &mut found)?;
+        neighbours::check(reader, scope, &mut found)?;
     }
     if let Some(backup) = backup {
-        changes::check(site, stops, backup, &mut found)?;
+        changes::check(reader, scope, backup, &mut found)?;
     }
     Ok(found)
 }
 
 /// Refuses if a stop would fail or do harm.
-pub(crate) fn allows_stop(site: Site<'_>, stops: Stops) -> Decision {
-    forecast(site, stops, None)?.verdict()
+pub(crate) fn allows_stop(reader: SideReader<'_>, scope: StopScope) -> Decision {
+    forecast(reader, scope, None)?.verdict()
 }
 
 impl Forecast {
@@ -78,7 +78,7 @@ impl Forecast {
     /// Returns the answer, or notes that `what` was not checked.
     fn checked<T>(&mut self, what: &'static str, answer: Decision<T>) -> Decision<Option<T>> {
         match answer {
-            Err(Next::Unreachable(failure)) => {
+            Err(EngineRequest::Unreachable(failure)) => {
                 self.risks.push(Risk::NotChecked { what, cause: failure.text });
                 Ok(None)
             }

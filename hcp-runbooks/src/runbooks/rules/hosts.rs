@@ -3,7 +3,9 @@
 
 use super::machines::set_pause;
 use super::sides::Sides;
-use crate::runbooks::data::decision::{Decision, Probe, Site, all_of, refuse, refuse_each, wait};
+use crate::runbooks::data::decision::{
+    Decision, Probe, SideReader, all_of, refuse, refuse_each, wait,
+};
 use crate::runbooks::data::effect::{Effect, Removal, joined};
 use crate::runbooks::data::reason::{Refusal, Wait};
 use crate::runbooks::data::view::hosts::{Agent, Hosts};
@@ -11,30 +13,30 @@ use crate::runbooks::data::view::machines::{COPY_PAUSE, CapiObject};
 use crate::runbooks::data::view::object::{Object as _, ObjectId, ids};
 
 /// Returns the namespace of the Agents, as the `HostedCluster` on this side names it.
-pub(crate) fn namespace(site: Site<'_>) -> Decision<Option<&str>> {
-    Ok(site.cluster()?.and_then(|cluster| cluster.node_home.agent_namespace()))
+pub(crate) fn namespace(reader: SideReader<'_>) -> Decision<Option<&str>> {
+    Ok(reader.cluster()?.and_then(|cluster| cluster.node_home.agent_namespace()))
 }
 
-fn visible<'a>(site: Site<'a>, namespace: &str) -> Decision<&'a Hosts> {
-    let hosts = site.hosts(namespace)?;
+fn visible<'a>(reader: SideReader<'a>, namespace: &str) -> Decision<&'a Hosts> {
+    let hosts = reader.hosts(namespace)?;
     if hosts.are_hidden {
         let denied = "list agents, infraenvs, nmstateconfigs, baremetalhosts, secrets".to_owned();
         let namespaces = namespace.to_owned();
-        return refuse(Refusal::Permissions { side: site.side, denied, namespaces });
+        return refuse(Refusal::Permissions { side: reader.side, denied, namespaces });
     }
     Ok(hosts)
 }
 
-fn bound<'a>(site: Site<'_>, hosts: &'a Hosts) -> Vec<&'a Agent> {
-    let plane = &site.location().namespace;
+fn bound<'a>(reader: SideReader<'_>, hosts: &'a Hosts) -> Vec<&'a Agent> {
+    let plane = &reader.location().namespace;
     hosts.agents.iter().filter(|agent| agent.bound_to.as_ref() == Some(plane)).collect()
 }
 
 /// Returns the Agents of the cluster, and all that they need. Those that are hidden are left out.
-pub(crate) fn moving(site: Site<'_>) -> Decision<Vec<ObjectId>> {
-    let Some(namespace) = namespace(site)? else { return Ok(Vec::new()) };
-    let hosts = site.hosts(namespace)?;
-    Ok(hosts.with_needs(&bound(site, hosts)))
+pub(crate) fn moving(reader: SideReader<'_>) -> Decision<Vec<ObjectId>> {
+    let Some(namespace) = namespace(reader)? else { return Ok(Vec::new()) };
+    let hosts = reader.hosts(namespace)?;
+    Ok(hosts.with_needs(&bound(reader, hosts)))
 }
 
 /// Returns the objects that the destination still lacks. Other clusters may share the rest.
@@ -88,11 +90,11 @@ pub(crate) fn can_move(sides: Sides<'_>) -> Decision {
 /// Returns the `AgentMachine`s that have had a host, and would not find its Agent on this side.
 /// Their provider would take any free Agent, and install it.
 pub(crate) fn without_agent<'a>(
-    site: Site<'_>,
+    reader: SideReader<'_>,
     namespace: &str,
     machines: &'a [CapiObject],
 ) -> Decision<Vec<&'a CapiObject>> {
-    let agents = bound(site, visible(site, namespace)?);
+    let agents = bound(reader, visible(reader, namespace)?);
     let has_agent = |machine: &CapiObject| {
         let name = Some(&machine.id().name);
         agents.iter().any(|agent| agent.machine.as_ref() == name && !agent.meta.is_deleted)
@@ -101,9 +103,9 @@ pub(crate) fn without_agent<'a>(
 }
 
 /// Waits until each paused machine on this side has its Agent.
-pub(crate) fn have_arrived(site: Site<'_>) -> Decision {
-    let Some(namespace) = namespace(site)? else { return Ok(()) };
-    let mut lacking = without_agent(site, namespace, site.machines()?)?;
+pub(crate) fn have_arrived(reader: SideReader<'_>) -> Decision {
+    let Some(namespace) = namespace(reader)? else { return Ok(()) };
+    let mut lacking = without_agent(reader, namespace, reader.machines()?)?;
     lacking.retain(|machine| machine.paused_by.is_some());
     if lacking.is_empty() {
         return Ok(());
@@ -113,63 +115,75 @@ pub(crate) fn have_arrived(site: Site<'_>) -> Decision {
 }
 
 /// Returns `true` if an Agent of the cluster was on this side before the run.
-pub(crate) fn has_foreign_agent(site: Site<'_>, namespace: &str, run: &str) -> Decision<bool> {
-    Ok(bound(site, visible(site, namespace)?).iter().any(|agent| !agent.is_of(run)))
+pub(crate) fn has_foreign_agent(
+    reader: SideReader<'_>,
+    namespace: &str,
+    run: &str,
+) -> Decision<bool> {
+    Ok(bound(reader, visible(reader, namespace)?).iter().any(|agent| !agent.is_of(run)))
 }
 
 /// Lets no deletion on this side reach the hosts or their Nodes.
-pub(crate) fn protect(site: Site<'_>, namespace: Option<&str>) -> Decision {
+pub(crate) fn protect(reader: SideReader<'_>, namespace: Option<&str>) -> Decision {
     let Some(namespace) = namespace else { return Ok(()) };
-    let hosts = visible(site, namespace)?;
-    let agents = bound(site, hosts);
+    let hosts = visible(reader, namespace)?;
+    let agents = bound(reader, hosts);
     let open = [
-        ids(site.cluster_deployments()?.iter().filter(|found| !found.is_preserved)),
+        ids(reader.cluster_deployments()?.iter().filter(|found| !found.is_preserved)),
         ids(agents.iter().copied().filter(|agent| !agent.is_protected)),
     ];
-    site.enforce(&Effect::ProtectHosts(open.concat()))?;
+    reader.enforce(&Effect::ProtectHosts(open.concat()))?;
     let attached = hosts.metal_of(&agents).into_iter().filter(|host| host.is_attached);
-    site.apply(Effect::ProtectHosts(ids(attached)))?;
+    reader.apply(Effect::ProtectHosts(ids(attached)))?;
     // The provider obeys only this annotation, on its own objects.
-    let of_provider = site
+    let of_provider = reader
         .machines()?
         .iter()
         .filter(|object| matches!(object.id().kind(), "AgentCluster" | "AgentMachine"));
-    set_pause(site, of_provider, Some(COPY_PAUSE))
+    set_pause(reader, of_provider, Some(COPY_PAUSE))
 }
 
 /// Takes the hosts from a side. They go on running, and keep their Nodes.
 ///
 /// This deletes the Agents before their `ClusterDeployment`, whose deletion would unbind them. Their
 /// finalizers run, so the Assisted Service removes the hosts from its database and can adopt them again.
-pub(crate) fn release(site: Site<'_>, namespace: Option<&str>) -> Decision {
-    protect(site, namespace)?;
+pub(crate) fn release(reader: SideReader<'_>, namespace: Option<&str>) -> Decision {
+    protect(reader, namespace)?;
     let Some(namespace) = namespace else { return Ok(()) };
-    let hosts = visible(site, namespace)?;
-    let agents = bound(site, hosts);
+    let hosts = visible(reader, namespace)?;
+    let agents = bound(reader, hosts);
     let metal = hosts.metal_of(&agents);
     if let Some(host) = metal.iter().find(|host| host.is_attached) {
-        return wait(Wait::HostMustDetach { side: site.side, host: format!("{:#}", host.id()) });
+        return wait(Wait::HostMustDetach { side: reader.side, host: format!("{:#}", host.id()) });
     }
     let owned = hosts.secrets.iter().filter(|secret| {
         secret.owners.iter().any(|owner| metal.iter().any(|host| host.id().uid == owner.uid))
     });
     let kept = ids(owned);
-    site.enforce(&Effect::ForgetHosts(Removal { objects: ids(metal), kept }))?;
-    site.apply(Effect::Delete(ids(agents.iter().copied().filter(|agent| !agent.meta.is_deleted))))?;
+    reader.enforce(&Effect::ForgetHosts(Removal { objects: ids(metal), kept }))?;
+    reader.apply(Effect::Delete(ids(agents
+        .iter()
+        .copied()
+        .filter(|agent| !agent.meta.is_deleted))))?;
     if agents.is_empty() {
         return Ok(());
     }
     let agents = joined(agents.iter().map(|agent| &agent.id().name));
-    wait(Wait::AgentsRemain { side: site.side, agents })
+    wait(Wait::AgentsRemain { side: reader.side, agents })
 }
 
 /// Deletes what this run has created for the Agents, unless the hosts of another cluster need it.
-pub(crate) fn remove_copies(site: Site<'_>, namespace: Option<&str>, run: &str) -> Decision {
+pub(crate) fn remove_copies(
+    reader: SideReader<'_>,
+    namespace: Option<&str>,
+    run: &str,
+) -> Decision {
     let Some(namespace) = namespace else { return Ok(()) };
-    let hosts = visible(site, namespace)?;
+    let hosts = visible(reader, namespace)?;
     // The deletion of an InfraEnv takes its Agents with it, and a host may be booting from it.
     if !hosts.agents.is_empty() || !hosts.metal.is_empty() {
         return Ok(());
     }
-    site.apply(Effect::Delete(ids(hosts.all().filter(|copy| copy.is_of(run) && !copy.is_deleted))))
+    reader
+        .apply(Effect::Delete(ids(hosts.all().filter(|copy| copy.is_of(run) && !copy.is_deleted))))
 }

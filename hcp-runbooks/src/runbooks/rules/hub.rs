@@ -2,7 +2,7 @@
 
 use hcp_core::jiff::SignedDuration;
 
-use crate::runbooks::data::decision::{Decision, Site, refuse, wait};
+use crate::runbooks::data::decision::{Decision, SideReader, refuse, wait};
 use crate::runbooks::data::effect::Effect;
 use crate::runbooks::data::reason::{Refusal, Wait};
 use crate::runbooks::data::view::hub::{Attachment, HubChange, ManagedCluster};
@@ -24,25 +24,25 @@ pub(crate) enum Ending {
 /// Shields the `ManagedCluster` of a hub that looks after both sides. Returns `true` if there is one.
 ///
 /// A source that is its own hub must forget the cluster, so its object gets no shield.
-pub(crate) fn shield(site: Site<'_>) -> Decision<bool> {
-    let Attachment::Found(cluster) = site.attachment()? else { return Ok(false) };
+pub(crate) fn shield(reader: SideReader<'_>) -> Decision<bool> {
+    let Attachment::Found(cluster) = reader.attachment()? else { return Ok(false) };
     if cluster.shield.is_none() && cluster.destination.is_some() && cluster.created_via != "hive" {
-        site.enforce(&change(cluster, HubChange::Shield))?;
+        reader.enforce(&change(cluster, HubChange::Shield))?;
     }
     Ok(cluster.shield.is_some())
 }
 
 /// Refuses if the run has left a shield on a hub that this process does not reach.
-pub(crate) fn is_in_reach(site: Site<'_>, has_shield: bool) -> Decision {
-    if has_shield && !matches!(site.attachment()?, Attachment::Found(_) | Attachment::Absent) {
+pub(crate) fn is_in_reach(reader: SideReader<'_>, has_shield: bool) -> Decision {
+    if has_shield && !matches!(reader.attachment()?, Attachment::Found(_) | Attachment::Absent) {
         return refuse(Refusal::HubMissing);
     }
     Ok(())
 }
 
 /// Names the side that has the cluster, and takes the shield away when the addon has let it pass.
-pub(crate) fn unshield(site: Site<'_>, ending: Ending) -> Decision {
-    let Attachment::Found(cluster) = site.attachment()? else { return Ok(()) };
+pub(crate) fn unshield(reader: SideReader<'_>, ending: Ending) -> Decision {
+    let Attachment::Found(cluster) = reader.attachment()? else { return Ok(()) };
     if cluster.shield.is_none() {
         return Ok(());
     }
@@ -50,19 +50,19 @@ pub(crate) fn unshield(site: Site<'_>, ending: Ending) -> Decision {
         && cluster.destination.is_some()
         && cluster.hosting != cluster.destination
     {
-        site.enforce(&change(cluster, HubChange::Rehost))?;
+        reader.enforce(&change(cluster, HubChange::Rehost))?;
     }
     if ending != Ending::NeverLeft {
         let Some(removed) = cluster.removed_at else {
-            return site
-                .apply(change(cluster, HubChange::NoteRemoval(site.now)))
+            return reader
+                .apply(change(cluster, HubChange::NoteRemoval(reader.now)))
                 .and(wait(Wait::AddonMustPass));
         };
-        if site.now.duration_since(removed).abs() < ADDON_DELAY {
+        if reader.now.duration_since(removed).abs() < ADDON_DELAY {
             return wait(Wait::AddonMustPass);
         }
     }
-    site.enforce(&change(cluster, HubChange::Unshield))
+    reader.enforce(&change(cluster, HubChange::Unshield))
 }
 
 fn change(cluster: &ManagedCluster, change: HubChange) -> Effect {

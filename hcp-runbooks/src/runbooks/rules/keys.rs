@@ -3,19 +3,19 @@
 use hcp_etcd::backup::Backup;
 use serde_json::json;
 
-use crate::runbooks::data::decision::{Decision, Probe, Site, all_of, if_answered, refuse};
+use crate::runbooks::data::decision::{Decision, Probe, SideReader, all_of, if_answered, refuse};
 use crate::runbooks::data::reason::Refusal;
 
 /// Refuses if the API server lacks a key of the backup, or loses it when the pause ends.
-pub(crate) fn are_known(site: Site<'_>, backup: &Backup) -> Decision {
+pub(crate) fn are_known(reader: SideReader<'_>, backup: &Backup) -> Decision {
     all_of(backup.encryption_keys.iter().map(|key| {
-        let is_known = site.probe(Probe::HasEncryptionKey(key.name.clone()))?;
-        let managed = site.cluster()?.and_then(|cluster| cluster.managed_keys.as_ref());
+        let is_known = reader.probe(Probe::HasEncryptionKey(key.name.clone()))?;
+        let managed = reader.cluster()?.and_then(|cluster| cluster.managed_keys.as_ref());
         if is_known && managed.is_none() {
             return Ok(());
         }
         // Without this list, the refusal only lacks its command.
-        let secrets = if_answered(site.key_secrets())?;
+        let secrets = if_answered(reader.key_secrets())?;
         let stays =
             managed.filter(|kept| !kept.is_empty()).zip(secrets).is_none_or(|(kept, all)| {
                 kept.iter().any(|secret| all.get(secret).is_none_or(|name| *name == key.name))

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::runbooks::data::decision::{Decision, Site, wait};
+use crate::runbooks::data::decision::{Decision, SideReader, wait};
 use crate::runbooks::data::effect::Effect;
 use crate::runbooks::data::reason::Wait;
 use crate::runbooks::data::view::machines::{COPY_PAUSE, CapiObject};
@@ -13,10 +13,10 @@ use crate::runbooks::data::view::roots::Pool;
 const LISTENING_SECONDS: i64 = 25;
 
 /// Returns the nodes whose kubelets report, once each has had the time to do so.
-pub(crate) fn listen(site: Site<'_>) -> Decision<&BTreeSet<String>> {
-    let live = site.live_nodes()?;
-    let is_early = |since| site.now.duration_since(since).as_secs() < LISTENING_SECONDS;
-    if site.listening_since()?.is_none_or(is_early) { wait(Wait::Listening) } else { Ok(live) }
+pub(crate) fn listen(reader: SideReader<'_>) -> Decision<&BTreeSet<String>> {
+    let live = reader.live_nodes()?;
+    let is_early = |since| reader.now.duration_since(since).as_secs() < LISTENING_SECONDS;
+    if reader.listening_since()?.is_none_or(is_early) { wait(Wait::Listening) } else { Ok(live) }
 }
 
 /// Returns a `Machine`, and the objects that it owns, such as its `AWSMachine`.
@@ -32,12 +32,12 @@ pub(crate) fn with_parts<'a>(
 
 /// Gives the objects that lack a pause this value, or ends their pauses. Machines come first.
 pub(crate) fn set_pause<'a>(
-    site: Site<'_>,
+    reader: SideReader<'_>,
     objects: impl IntoIterator<Item = &'a CapiObject>,
     value: Option<&str>,
 ) -> Decision {
     let wrong = objects.into_iter().filter(|object| object.paused_by.is_some() != value.is_some());
-    site.apply(Effect::SetMachinePause(leaves_first(wrong), value.map(str::to_owned)))
+    reader.apply(Effect::SetMachinePause(leaves_first(wrong), value.map(str::to_owned)))
 }
 
 /// Returns `true` for the copy of a machine or health check that a person has paused on either

@@ -11,7 +11,7 @@ use serde::Serialize;
 
 use super::addresses;
 use crate::BackupGap;
-use crate::runbooks::data::decision::{Decision, Site};
+use crate::runbooks::data::decision::{Decision, SideReader};
 use crate::runbooks::data::effect::joined;
 use crate::runbooks::data::recovered::Nodes;
 use crate::runbooks::data::view::hub::Attachment;
@@ -62,22 +62,22 @@ impl Notice {
 }
 
 /// Returns the notices that every copy of this cluster to another management cluster needs.
-pub(crate) fn of_copy(site: Site<'_>, cluster: &Cluster) -> Decision<Vec<Notice>> {
+pub(crate) fn of_copy(reader: SideReader<'_>, cluster: &Cluster) -> Decision<Vec<Notice>> {
     let mut notices = of_platform(&cluster.platform);
     let addresses = cluster.addresses.of_node_ports.clone();
     if !addresses.is_empty() {
-        notices.push(Notice::NodePorts { addresses, ports: addresses::node_ports(site)? });
+        notices.push(Notice::NodePorts { addresses, ports: addresses::node_ports(reader)? });
     }
-    let of_roots = site.roots()?.all().flat_map(|root| &root.remarks);
-    let of_machines = site.machines()?.iter().flat_map(|object| &object.remarks);
+    let of_roots = reader.roots()?.all().flat_map(|root| &root.remarks);
+    let of_machines = reader.machines()?.iter().flat_map(|object| &object.remarks);
     let remarks: BTreeSet<_> = of_roots.chain(of_machines).cloned().collect();
     notices.extend(remarks.into_iter().map(Notice::Mark));
     Ok(notices)
 }
 
 /// Returns what happens to the cluster on its hub when the source's `HostedCluster` goes.
-pub(crate) fn of_hub(site: Site<'_>) -> Decision<Option<Notice>> {
-    Ok(match site.attachment()? {
+pub(crate) fn of_hub(reader: SideReader<'_>) -> Decision<Option<Notice>> {
+    Ok(match reader.attachment()? {
         Attachment::None => None,
         Attachment::Absent | Attachment::OutOfReach => Some(Notice::HubOutOfReach),
         Attachment::Found(found) if found.created_via == "hive" && found.shield.is_none() => None,

@@ -3,10 +3,12 @@
 //! This only saves time. If anything is in the way, the script in etcd's own pods does the work.
 
 use super::fitness::health;
+use super::member_restore::{MemberRestore, etcd_set};
 use super::placement::unplaced_members;
-use super::refill::{Refill, etcd_set};
 use super::workloads::{has_ready_pods, scale, states_of, stop_etcd};
-use crate::runbooks::data::decision::{Decision, Next, Probe, Site, if_answered, wait};
+use crate::runbooks::data::decision::{
+    Decision, EngineRequest, Probe, SideReader, if_answered, wait,
+};
 use crate::runbooks::data::effect::{Effect, Outcome, joined};
 use crate::runbooks::data::reason::Wait;
 use crate::runbooks::data::view::placement::{ManagementNode, NodeState};
@@ -24,15 +26,15 @@ pub(crate) enum Preparation {
 }
 
 /// Returns the reason why no pods can run beside the members.
-pub(crate) fn obstacle(site: Site<'_>) -> Decision<Option<&'static str>> {
-    let etcd = &etcd_set(site)?.workload;
-    let reached = || Ok(if_answered(site.disks())?.map_or(0, Vec::len));
-    Ok(if *site.skips_trial()? {
+pub(crate) fn obstacle(reader: SideReader<'_>) -> Decision<Option<&'static str>> {
+    let etcd = &etcd_set(reader)?.workload;
+    let reached = || Ok(if_answered(reader.disks())?.map_or(0, Vec::len));
+    Ok(if *reader.skips_trial()? {
         Some("the trial is left out")
-    } else if site.claims()?.iter().any(|claim| claim.is_exclusive) {
+    } else if reader.claims()?.iter().any(|claim| claim.is_exclusive) {
         Some("only one pod can mount a claim with the access mode ReadWriteOncePod")
     } else if etcd.ready < etcd.replicas {
-        obstacle_beside_failed_members(site)?
+        obstacle_beside_failed_members(reader)?
     } else if i32::try_from(reached()?).is_ok_and(|reached| reached < etcd.replicas) {
         Some("pods/exec does not reach every member")
     } else {
@@ -41,9 +43,9 @@ pub(crate) fn obstacle(site: Site<'_>) -> Decision<Option<&'static str>> {
 }
 
 /// A member that crashes, or lacks its quorum, still shows that its node and its volume work.
-fn obstacle_beside_failed_members(site: Site<'_>) -> Decision<Option<&'static str>> {
-    let etcd = &etcd_set(site)?.workload;
-    let nodes = if_answered(site.management_nodes())?.map_or(&[][..], Vec::as_slice);
+fn obstacle_beside_failed_members(reader: SideReader<'_>) -> Decision<Option<&'static str>> {
+    let etcd = &etcd_set(reader)?.workload;
+    let nodes = if_answered(reader.management_nodes())?.map_or(&[][..], Vec::as_slice);
     let runs = |pod: &&PodView| {
         let is_own = |node: &&ManagementNode| pod.node.as_ref() == Some(&node.name);
         pod.has_run
@@ -51,12 +53,12 @@ fn obstacle_beside_failed_members(site: Site<'_>) -> Decision<Option<&'static st
             && nodes.iter().find(is_own).is_some_and(|node| node.state == NodeState::Ready)
     };
     if i32::try_from(etcd.pods.iter().filter(runs).count()) != Ok(etcd.replicas)
-        || !unplaced_members(site)?.is_empty()
+        || !unplaced_members(reader)?.is_empty()
     {
         return Ok(Some("a member is not ready, and its node or its volume may not work"));
     }
-    match site.probe(Probe::MayExec) {
-        Err(Next::Refuse(_) | Next::Unreachable(_)) => {
+    match reader.probe(Probe::MayExec) {
+        Err(EngineRequest::Refuse(_) | EngineRequest::Unreachable(_)) => {
             Ok(Some("you lack permission to use pods/exec"))
         }
         other => other.map(|_| None),
@@ -64,20 +66,20 @@ fn obstacle_beside_failed_members(site: Site<'_>) -> Decision<Option<&'static st
 }
 
 /// Deletes the preparers, and does not wait for their end.
-pub(crate) fn end(site: Site<'_>) -> Decision {
-    delete(site, site.workloads()?.preparers.iter())
+pub(crate) fn end(reader: SideReader<'_>) -> Decision {
+    delete(reader, reader.workloads()?.preparers.iter())
 }
 
-impl Refill {
+impl MemberRestore {
     /// Waits until each volume has the new data beside the old ones.
-    pub(crate) fn prepare(&self, site: Site<'_>) -> Decision<Preparation> {
-        let preparers = &site.workloads()?.preparers;
+    pub(crate) fn prepare(&self, reader: SideReader<'_>) -> Decision<Preparation> {
+        let preparers = &reader.workloads()?.preparers;
         let wanted = self.script.identity();
         let old = preparers.iter().filter(|old| old.data != wanted || old.pod.deleted.is_some());
         if old.clone().next().is_some() {
-            delete(site, old.clone())?;
+            delete(reader, old.clone())?;
             let pods = joined(old.map(|old| &old.pod.name));
-            return wait(Wait::PodsMustEnd { side: site.side, pods });
+            return wait(Wait::PodsMustEnd { side: reader.side, pods });
         }
         let has_preparer = |member: &String| {
             preparers.iter().any(|found| found.pod.name == format!("{PREPARER}-{member}"))
@@ -85,18 +87,19 @@ impl Refill {
         let members = (0..self.replicas).map(|ordinal| format!("{ETCD}-{ordinal}"));
         let lacking: Vec<_> = members.filter(|member| !has_preparer(member)).collect();
         if !lacking.is_empty() {
-            return self.start_preparers(site, lacking);
+            return self.start_preparers(reader, lacking);
         }
         let pods = preparers.iter().filter(|found| !found.is_done).map(|found| &found.pod);
-        let has_failed =
-            |pod: &&PodView| pod.has_ended || (pod.script == Script::Pending && is_late(site, pod));
+        let has_failed = |pod: &&PodView| {
+            pod.has_ended || (pod.script == Script::Pending && is_late(reader, pod))
+        };
         if let Some(pod) = pods.clone().find(has_failed) {
             let failure = pod.failure.as_deref().unwrap_or("does not start");
             return Ok(Preparation::GivenUp(format!("pod {} {failure}", pod.name)));
         }
         // The step needs all pods, and one transfer to all is faster than one after another.
         if pods.clone().all(|pod| pod.script != Script::Pending) {
-            self.send_to(site, pods.clone())?;
+            self.send_to(reader, pods.clone())?;
         }
         match joined(pods.map(|pod| &pod.name)) {
             pods if pods.is_empty() => Ok(Preparation::Done),
@@ -104,54 +107,58 @@ impl Refill {
         }
     }
 
-    fn start_preparers(&self, site: Site<'_>, members: Vec<String>) -> Decision<Preparation> {
-        if let Some(cause) = obstacle(site)? {
+    fn start_preparers(
+        &self,
+        reader: SideReader<'_>,
+        members: Vec<String>,
+    ) -> Decision<Preparation> {
+        if let Some(cause) = obstacle(reader)? {
             return Ok(Preparation::GivenUp(cause.to_owned()));
         }
-        site.apply(Effect::WriteUrl(self.script.backup.clone()))?;
+        reader.apply(Effect::WriteUrl(self.script.backup.clone()))?;
         let start = Effect::StartPreparers(self.script.clone(), members);
-        match site.outcome_of(start.clone())? {
+        match reader.outcome_of(start.clone())? {
             Outcome::Declined(cause) => Ok(Preparation::GivenUp(cause.clone())),
-            _ => wait(Wait::ChangeReverted { side: site.side, change: start.to_string() }),
+            _ => wait(Wait::ChangeReverted { side: reader.side, change: start.to_string() }),
         }
     }
 
     /// Puts the new data in place. The script can finish a swap that has stopped at any point.
-    pub(crate) fn swap(&self, site: Site<'_>) -> Decision<Preparation> {
+    pub(crate) fn swap(&self, reader: SideReader<'_>) -> Decision<Preparation> {
         // A member that somebody has started since would write into both directories.
-        stop_etcd(site)?;
+        stop_etcd(reader)?;
         let wanted = self.script.identity();
         let holders =
-            site.workloads()?.preparers.iter().filter(|found| {
+            reader.workloads()?.preparers.iter().filter(|found| {
                 found.is_done && found.data == wanted && found.pod.deleted.is_none()
             });
         let pods: Vec<_> = holders.map(|found| found.pod.name.clone()).collect();
         if i32::try_from(pods.len()) != Ok(self.replicas) {
             return Ok(Preparation::GivenUp(format!("a pod {PREPARER} has ended")));
         }
-        match site.apply(Effect::SwapData(pods)) {
-            Err(Next::Unreachable(failure)) => Ok(Preparation::GivenUp(failure.text)),
+        match reader.apply(Effect::SwapData(pods)) {
+            Err(EngineRequest::Unreachable(failure)) => Ok(Preparation::GivenUp(failure.text)),
             swapped => swapped.map(|()| Preparation::Done),
         }
     }
 
     /// Starts the members after the swap, and waits until they hold the same data.
-    pub(crate) fn start_prepared(&self, site: Site<'_>) -> Decision<Preparation> {
-        let etcd = &etcd_set(site)?.workload;
-        end(site)?;
-        scale(site, [(etcd, self.replicas)])?;
+    pub(crate) fn start_prepared(&self, reader: SideReader<'_>) -> Decision<Preparation> {
+        let etcd = &etcd_set(reader)?.workload;
+        end(reader)?;
+        scale(reader, [(etcd, self.replicas)])?;
         // Only the script can fill the new volumes that a lost majority needs.
         let needs_all = 2 * self.absent.len() >= etcd.pods.len();
         let awaited = etcd.pods.iter().filter(|pod| needs_all || !self.absent.contains(&pod.name));
-        let failing = awaited.filter(|pod| pod.failure.is_some() && is_late(site, pod));
+        let failing = awaited.filter(|pod| pod.failure.is_some() && is_late(reader, pod));
         if failing.clone().next().is_some() {
             return Ok(Preparation::GivenUp(format!("etcd does not start{}", states_of(failing))));
         }
         // A readiness probe notices a serving member up to ten seconds late. The API servers need
         // only one ready pod behind their Service.
-        let all_serve = etcd.ready > 0 && health(site)?.healthy >= self.ready;
-        has_ready_pods(site, etcd, if all_serve { 1 } else { self.ready })?;
-        let found = site.hashed_etcd()?;
+        let all_serve = etcd.ready > 0 && health(reader)?.healthy >= self.ready;
+        has_ready_pods(reader, etcd, if all_serve { 1 } else { self.ready })?;
+        let found = reader.hashed_etcd()?;
         let revisions = found.members.iter().filter_map(|member| member.status.as_ref().ok());
         let mut revisions = revisions.map(|status| status.revision).chain(found.health.revision);
         if revisions.any(|revision| revision < self.script.revision) {
@@ -160,16 +167,16 @@ impl Refill {
             // Only after a second start has etcd surely removed the history that fills it.
             return Ok(Preparation::GivenUp("the backup has an alarm".to_owned()));
         }
-        self.members_agree(site)?;
-        site.apply(Effect::DeleteUrl).map(|()| Preparation::Done)
+        self.members_agree(reader)?;
+        reader.apply(Effect::DeleteUrl).map(|()| Preparation::Done)
     }
 }
 
-fn delete<'a>(site: Site<'_>, preparers: impl Iterator<Item = &'a Preparer>) -> Decision {
+fn delete<'a>(reader: SideReader<'_>, preparers: impl Iterator<Item = &'a Preparer>) -> Decision {
     let pods = preparers.map(|found| &found.pod).filter(|pod| pod.deleted.is_none());
-    site.apply(Effect::DeletePreparers(pods.map(|pod| pod.name.clone()).collect()))
+    reader.apply(Effect::DeletePreparers(pods.map(|pod| pod.name.clone()).collect()))
 }
 
-fn is_late(site: Site<'_>, pod: &PodView) -> bool {
-    pod.created.is_some_and(|created| site.now.duration_since(created).as_mins() >= START_MINUTES)
+fn is_late(reader: SideReader<'_>, pod: &PodView) -> bool {
+    pod.created.is_some_and(|created| reader.now.duration_since(created).as_mins() >= START_MINUTES)
 }

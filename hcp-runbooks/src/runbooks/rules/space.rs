@@ -3,7 +3,7 @@
 use hcp_etcd::backup::Backup;
 
 use crate::quantity::bytes;
-use crate::runbooks::data::decision::{Decision, Site, if_answered, refuse, refuse_each};
+use crate::runbooks::data::decision::{Decision, SideReader, if_answered, refuse, refuse_each};
 use crate::runbooks::data::reason::{Refusal, Remedy};
 
 /// The size of one file of the write-ahead log, in bytes.
@@ -16,11 +16,11 @@ pub(crate) const fn needed_space(backup: &Backup) -> u64 {
 
 /// Refuses if a volume is too small. If it cannot be measured, its claim must hold the old database
 /// with a full log, too. A size that cannot be read passes.
-pub(crate) fn fits_volumes(site: Site<'_>, backup: &Backup) -> Decision {
-    let Some(etcd) = if_answered(site.etcd())? else { return Ok(()) };
-    let Some(claims) = if_answered(site.claims())? else { return Ok(()) };
-    let disks = if_answered(site.disks())?;
-    let full = if_answered(site.full_disks())?;
+pub(crate) fn fits_volumes(reader: SideReader<'_>, backup: &Backup) -> Decision {
+    let Some(etcd) = if_answered(reader.etcd())? else { return Ok(()) };
+    let Some(claims) = if_answered(reader.claims())? else { return Ok(()) };
+    let disks = if_answered(reader.disks())?;
+    let full = if_answered(reader.full_disks())?;
     let needed = needed_space(backup);
     refuse_each(etcd.members.iter().filter_map(|member| {
         let claim =
@@ -30,7 +30,7 @@ pub(crate) fn fits_volumes(site: Site<'_>, backup: &Backup) -> Decision {
         if disk.is_none() && full.is_some_and(|full| full.contains(&member.name)) {
             let gibibytes = (capacity + 2 * needed).div_ceil(1 << 30);
             return Some(Refusal::DiskFull {
-                side: site.side,
+                side: reader.side,
                 member: member.name.clone(),
                 size: gibibytes,
             });
@@ -47,7 +47,7 @@ pub(crate) fn fits_volumes(site: Site<'_>, backup: &Backup) -> Decision {
         };
         let [capacity, free, needed] = [capacity, free, needed].map(|bytes| bytes / 1_000_000);
         Some(Refusal::SmallVolume {
-            side: site.side,
+            side: reader.side,
             claim: claim.name.clone(),
             capacity,
             free,
@@ -58,9 +58,9 @@ pub(crate) fn fits_volumes(site: Site<'_>, backup: &Backup) -> Decision {
 }
 
 /// Refuses if the new volumes that a copy of this side's etcd asks for are too small.
-pub(crate) fn fits_template(site: Site<'_>, backup: &Backup) -> Decision {
+pub(crate) fn fits_template(reader: SideReader<'_>, backup: &Backup) -> Decision {
     let needed = needed_space(backup);
-    match site.workloads()?.etcd.as_ref().and_then(|set| set.volume_size.as_ref()) {
+    match reader.workloads()?.etcd.as_ref().and_then(|set| set.volume_size.as_ref()) {
         Some(request) if bytes(request).is_some_and(|capacity| capacity < needed) => {
             refuse(Refusal::SmallTemplate { size: request.clone(), needed: needed / 1_000_000 })
         }

@@ -3,31 +3,34 @@
 use hcp_etcd::backup::Backup;
 
 use super::{backups, placement};
-use crate::runbooks::data::decision::{Decision, Site};
+use crate::runbooks::data::decision::{Decision, SideReader};
 use crate::runbooks::data::reason::Unplaced;
 use crate::runbooks::data::view::survivors::{MemberData, Survivors};
 
 /// Returns the data that can be seen without a pod on the volumes, and the newest good backup.
-pub(crate) fn find(site: Site<'_>) -> Decision<Survivors> {
-    let id = site.cluster()?.and_then(|cluster| cluster.openshift_id.as_deref());
+pub(crate) fn find(reader: SideReader<'_>) -> Decision<Survivors> {
+    let id = reader.cluster()?.and_then(|cluster| cluster.openshift_id.as_deref());
     // The backup of an etcd that has lost its data has no id.
-    let mut good = site.backups()?.iter().filter(|backup| backup.open_loss().is_none());
+    let mut good = reader.backups()?.iter().filter(|backup| backup.open_loss().is_none());
     let backup = good.find(|backup| id.is_none() || backup.openshift_id.as_deref() == id);
-    compared_with(site, backup)
+    compared_with(reader, backup)
 }
 
-pub(crate) fn compared_with(site: Site<'_>, backup: Option<&Backup>) -> Decision<Survivors> {
-    let flawed = backups::in_doubt(site, backup)?.into_iter().cloned().collect();
-    Ok(Survivors::read(site.etcd()?, backup, site.backups()?, flawed))
+pub(crate) fn compared_with(
+    reader: SideReader<'_>,
+    backup: Option<&Backup>,
+) -> Decision<Survivors> {
+    let flawed = backups::in_doubt(reader, backup)?.into_iter().cloned().collect();
+    Ok(Survivors::read(reader.etcd()?, backup, reader.backups()?, flawed))
 }
 
 /// Marks the members whose volumes no pod could mount, so that nobody waits for their readers.
-pub(crate) fn skip_lost_volumes(site: Site<'_>, found: &mut Survivors) -> Decision {
-    let unplaced = placement::unplaced_members(site)?;
-    let etcd = site.workloads()?.etcd_workload();
+pub(crate) fn skip_lost_volumes(reader: SideReader<'_>, found: &mut Survivors) -> Decision {
+    let unplaced = placement::unplaced_members(reader)?;
+    let etcd = reader.workloads()?.etcd_workload();
     for member in found.members.iter_mut().filter(|member| member.data == MemberData::Unread) {
         let pod = etcd.and_then(|etcd| etcd.pod(&member.name));
-        let silent = placement::silent_nodes(site, pod.as_slice())?.pop();
+        let silent = placement::silent_nodes(reader, pod.as_slice())?.pop();
         let lost = unplaced.iter().find(|(name, cause)| {
             *name == member.name && matches!(cause, Unplaced::VolumeLost { .. })
         });

@@ -1,4 +1,4 @@
-//! [`Wanted`]: the data that a restore or a recovery asks for.
+//! [`BackupSelector`]: the data that a restore or a recovery asks for.
 //!
 //! A recorded moment is folded into a local file, so a plan writes nothing, and a read-only store is
 //! enough. The journal keeps the recipe, from which a later process gets the same file.
@@ -10,14 +10,14 @@ use crate::runbooks::data::error::Fault;
 use crate::runbooks::data::fold::Fold;
 use crate::runbooks::data::reason::Refusal;
 
-pub(crate) enum Wanted {
+pub(crate) enum BackupSelector {
     /// The backup of the unfinished run, or else the newest one.
     Default,
     Backup(Box<Backup>),
     At(Moment),
 }
 
-impl Wanted {
+impl BackupSelector {
     pub(crate) fn named(backup: Option<&Backup>) -> Self {
         backup.map_or(Self::Default, |backup| Self::Backup(Box::new(backup.clone())))
     }

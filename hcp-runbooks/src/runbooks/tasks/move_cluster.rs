@@ -23,10 +23,10 @@ use crate::runbooks::data::reason::Refusal;
 use crate::runbooks::data::result::RunResult;
 use crate::runbooks::data::steps::{Direction, RunState as _};
 use crate::runbooks::data::view::object::Namespace;
-use crate::runbooks::engine::driver::{Opening, Runbook, Shell, Work, claim};
+use crate::runbooks::engine::driver::{Opening, PlanState, Runbook, Work, claim};
 use crate::runbooks::engine::journal::{Journal, new_run};
 use crate::runbooks::engine::step_loop;
-use crate::runbooks::procedures::move_cluster::context::{Look, wanted_nodes};
+use crate::runbooks::procedures::move_cluster::context::{DecisionContext, wanted_nodes};
 use crate::runbooks::procedures::move_cluster::state::{Event, MoveState};
 use crate::runbooks::procedures::move_cluster::table::{Step, Transfer};
 use crate::runbooks::procedures::move_cluster::{decide, forward, outage, plan, turn};
@@ -41,7 +41,7 @@ const UNSEEN_ARRIVAL: &str =
 /// A planned move. Use [`move_cluster`](crate::runbooks::move_cluster()) instead, which explains it.
 #[doc(hidden)]
 pub struct MoveCluster {
-    pub(crate) shell: Shell<MoveState>,
+    pub(crate) plan_state: PlanState<MoveState>,
     pub(crate) choices: MoveChoices,
     /// `true` if the store has recipients, so that the backups of the move are whole.
     backs_up_whole: bool,
@@ -77,11 +77,11 @@ impl MoveCluster {
             let Some(state) = plan::plan(begun.as_ref(), choices, &run, views, now)? else {
                 return Ok(None);
             };
-            let look = Look::new(&state, choices, views, now);
-            let notices = plan::notices(look)?;
-            let uses_ovn = look.source.cluster()?.is_some_and(|cluster| cluster.uses_ovn);
-            let estimate = outage::estimate(look)?;
-            let risks = plan::risks(look)?;
+            let context = DecisionContext::new(&state, choices, views, now);
+            let notices = plan::notices(context)?;
+            let uses_ovn = context.source.cluster()?.is_some_and(|cluster| cluster.uses_ovn);
+            let estimate = outage::estimate(context)?;
+            let risks = plan::risks(context)?;
             Ok(Some((state, notices, risks, uses_ovn, estimate)))
         });
         let Some((state, notices, risks, uses_ovn, estimate)) = planned.await? else {
@@ -92,10 +92,11 @@ impl MoveCluster {
         let estimate =
             estimate.map(|time| time.with_graceful_stop(connections.options.graceful_stop));
         let warnings = warnings(&risks, &connections.location);
-        let shell = Shell { warnings, ..Shell::new(connections, state, begun.is_some()) };
+        let plan_state =
+            PlanState { warnings, ..PlanState::new(connections, state, begun.is_some()) };
         let choices = choices.unwrap_or_default();
         Ok(MovePlan::Ready(Box::new(Self {
-            shell,
+            plan_state,
             choices,
             backs_up_whole,
             uses_ovn,
@@ -106,7 +107,7 @@ impl MoveCluster {
 
     /// Writes what the choices mean for the steps that are still to come.
     fn write_choices(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let state = &self.shell.state;
+        let state = &self.plan_state.state;
         if state.is_undo() || state.phase.has_reached(Step::RemoveSource) {
             return Ok(());
         }
@@ -137,10 +138,10 @@ impl MoveCluster {
     fn attempt<'a, T: Send + 'a>(
         &'a self,
         state: MoveState,
-        decide: impl Fn(Look<'_>) -> Decision<T> + Send + 'a,
+        decide: impl Fn(DecisionContext<'_>) -> Decision<T> + Send + 'a,
     ) -> Work<'a, T> {
-        self.shell.attempt(state, move |state, views, now| {
-            decide(Look::new(state, &self.choices, views, now))
+        self.plan_state.attempt(state, move |state, views, now| {
+            decide(DecisionContext::new(state, &self.choices, views, now))
         })
     }
 }
@@ -150,12 +151,12 @@ impl Runbook for MoveCluster {
     /// The old namespace. Later, the cluster may have been moved back, and have a new one.
     type Prepared = Option<Namespace>;
 
-    fn shell(&self) -> &Shell<MoveState> {
-        &self.shell
+    fn plan_state(&self) -> &PlanState<MoveState> {
+        &self.plan_state
     }
 
-    fn shell_mut(&mut self) -> &mut Shell<MoveState> {
-        &mut self.shell
+    fn plan_state_mut(&mut self) -> &mut PlanState<MoveState> {
+        &mut self.plan_state
     }
 
     fn advice(&self) -> Vec<NextAction> {
@@ -171,7 +172,7 @@ impl Runbook for MoveCluster {
     }
 
     fn prepare(&self, direction: Direction) -> Work<'_, Option<Namespace>> {
-        let state = &self.shell.state;
+        let state = &self.plan_state.state;
         let pools = &state.before.nodes;
         let mut expected = self.choices.expected_nodes.keys();
         if let Some(pool) = expected.find(|pool| !pools.contains_key(*pool)) {
@@ -179,7 +180,9 @@ impl Runbook for MoveCluster {
             return ready(Err(unknown.into())).boxed();
         }
         match direction {
-            Direction::Run => self.attempt(state.clone(), |look| look.source.namespace().cloned()),
+            Direction::Run => {
+                self.attempt(state.clone(), |context| context.source.namespace().cloned())
+            }
             Direction::Undo => ready(Ok(None)).boxed(),
         }
     }
@@ -193,7 +196,7 @@ impl Runbook for MoveCluster {
     }
 
     fn decide(&self, state: &MoveState, views: &Views, now: Timestamp) -> Decision<Event> {
-        decide::decide(Look::new(state, &self.choices, views, now))
+        decide::decide(DecisionContext::new(state, &self.choices, views, now))
     }
 
     fn time_left(&self, state: &MoveState) -> Option<(Duration, Refusal)> {
@@ -201,7 +204,7 @@ impl Runbook for MoveCluster {
     }
 
     fn retreat(&self, state: &MoveState, fault: &Fault) -> Option<(MoveState, String)> {
-        outage::retreat(state, &self.choices, fault, &self.shell.connections.location)
+        outage::retreat(state, &self.choices, fault, &self.plan_state.connections.location)
     }
 
     fn conclude(&self, state: MoveState, mut result: RunResult) -> Work<'_, RunResult> {
@@ -217,15 +220,17 @@ impl Runbook for MoveCluster {
         let Some(old) = old.filter(|_| !journal.state.is_undo()) else {
             return journal.close().boxed();
         };
-        self.attempt(journal.state, move |look| forward::remove_namespace(look.source, &old.uid))
+        self.attempt(journal.state, move |context| {
+            forward::remove_namespace(context.source, &old.uid)
+        })
     }
 }
 
 impl Serialize for MoveCluster {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        let Shell { connections, state, is_continued, .. } = &self.shell;
+        let PlanState { connections, state, is_continued, .. } = &self.plan_state;
         let details = json!({
-            "warnings": self.shell.warnings,
+            "warnings": self.plan_state.warnings,
             "wanted_nodes": wanted_nodes(&self.choices, state),
             "gives_up_source": self.choices.give_up_source,
             "gives_up_destination": self.choices.give_up_destination || state.stays_given_up(),
@@ -241,14 +246,16 @@ impl Serialize for MoveCluster {
 
 impl fmt::Display for MoveCluster {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { shell: Shell { connections, state, .. }, choices, backs_up_whole, .. } = self;
+        let Self {
+            plan_state: PlanState { connections, state, .. }, choices, backs_up_whole, ..
+        } = self;
         let trial = state.number_of(Step::TryStore);
         let is_whole = state.transfer == Transfer::Whole;
         let backup = state.number_of(if is_whole { Step::BackUp } else { Step::StartPools });
         let what = if state.is_undo() { "undo the move of" } else { "move" };
         writeln!(f, "{what} {} to another management cluster", connections.location.target)?;
         state.listing().fmt(f)?;
-        write_warnings(f, &self.shell.warnings)?;
+        write_warnings(f, &self.plan_state.warnings)?;
         if !state.is_undo() && !state.phase.has_reached(Step::AddScript) {
             if let Some(bundle) = &connections.bundle {
                 let directory = bundle.directory.display();
@@ -304,6 +311,6 @@ impl fmt::Display for MoveCluster {
 
 impl fmt::Debug for MoveCluster {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("MoveCluster").field("state", &self.shell.state).finish_non_exhaustive()
+        f.debug_struct("MoveCluster").field("state", &self.plan_state.state).finish_non_exhaustive()
     }
 }

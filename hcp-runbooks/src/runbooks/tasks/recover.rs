@@ -9,7 +9,7 @@ use hcp_core::jiff::Timestamp;
 use serde::{Serialize, Serializer};
 use serde_json::json;
 
-use super::backup_selector::{Wanted, write_id};
+use super::backup_selector::{BackupSelector, write_id};
 use super::unused_recording::UnusedRecording;
 use crate::runbooks::adapter::connection::Connections;
 use crate::runbooks::data::decision::{Decision, Views};
@@ -20,10 +20,10 @@ use crate::runbooks::data::recovered;
 use crate::runbooks::data::result::RunResult;
 use crate::runbooks::data::steps::{Direction, RunState as _};
 use crate::runbooks::data::view::addresses::Addresses;
-use crate::runbooks::engine::driver::{Opening, Runbook, Shell, Work, claim};
+use crate::runbooks::engine::driver::{Opening, PlanState, Runbook, Work, claim};
 use crate::runbooks::engine::journal::{Journal, new_run};
 use crate::runbooks::engine::step_loop;
-use crate::runbooks::procedures::recover::context::{Look, SilentNodes};
+use crate::runbooks::procedures::recover::context::{DecisionContext, SilentNodes};
 use crate::runbooks::procedures::recover::state::{Event, RecoverState};
 use crate::runbooks::procedures::recover::table::Step;
 use crate::runbooks::procedures::recover::{adoption, decide, plan, undo};
@@ -40,21 +40,24 @@ pub struct SourceIsOff;
 /// A planned recovery. Use [`recover`](crate::runbooks::recover()) instead, which explains it.
 #[doc(hidden)]
 pub struct RecoverCluster {
-    pub(crate) shell: Shell<RecoverState>,
+    pub(crate) plan_state: PlanState<RecoverState>,
     pub(crate) silent_nodes: SilentNodes,
     pub(crate) notices: Vec<Notice>,
     addresses: Addresses,
 }
 
 impl RecoverCluster {
-    pub(crate) async fn find(mut connections: Connections, wanted: Wanted) -> Result<Self, Fault> {
+    pub(crate) async fn find(
+        mut connections: Connections,
+        selector: BackupSelector,
+    ) -> Result<Self, Fault> {
         let begun = claim(&connections).unfinished::<RecoverState>().await?;
         let begun = begun.map(|entry| entry.state);
         let run = new_run();
         let earlier = begun.as_ref().map(|begun| (&*begun.backup, begun.fold.as_ref()));
-        let (named, fold) = wanted.resolve(&mut connections, earlier).await?;
+        let (named, fold) = selector.resolve(&mut connections, earlier).await?;
         let mut state = step_loop::attempt(&connections, &run, |views, now| {
-            plan::choose(begun.as_ref(), named.as_ref(), &run, views.site(Side::Destination, now))
+            plan::choose(begun.as_ref(), named.as_ref(), &run, views.reader(Side::Destination, now))
         })
         .await?;
         if let Some(fold) = &fold {
@@ -63,23 +66,25 @@ impl RecoverCluster {
         state.fold = fold;
         let of_archive = connections.open(&state.backup).await?;
         let mut planned = Self {
-            shell: Shell::new(connections, state.clone(), begun.is_some()),
+            plan_state: PlanState::new(connections, state.clone(), begun.is_some()),
             silent_nodes: SilentNodes::Await,
             notices: Vec::new(),
             addresses: Addresses::default(),
         };
         if begun.is_none() {
             let risks = planned.attempt(state.clone(), plan::has_no_obstacle).await?;
-            planned.shell.warnings = warnings(&risks, &planned.shell.connections.location);
+            planned.plan_state.warnings =
+                warnings(&risks, &planned.plan_state.connections.location);
         } else if !state.is_undo {
             // An undo needs neither the key nor the release.
             let unfit = planned.attempt(state.clone(), plan::objects_fit_data).await.err();
-            planned.shell.obstacle = unfit.map(|fault| Box::new(planned.shell.describe(fault)));
+            planned.plan_state.obstacle =
+                unfit.map(|fault| Box::new(planned.plan_state.describe(fault)));
         }
         planned.notices = planned.attempt(state.clone(), plan::notices).await?;
         planned.notices.extend(of_archive);
         if begun.is_none() && state.backup.folded.is_none() {
-            let store = &planned.shell.connections.store;
+            let store = &planned.plan_state.connections.store;
             planned
                 .notices
                 .extend(UnusedRecording::after(store, &state.backup).boxed().await.notices);
@@ -93,24 +98,24 @@ impl RecoverCluster {
         state: RecoverState,
         decide: Decide<T>,
     ) -> Work<'_, T> {
-        self.shell.attempt(state, move |state, views, now| {
-            decide(Look::new(state, self.silent_nodes, views, now))
+        self.plan_state.attempt(state, move |state, views, now| {
+            decide(DecisionContext::new(state, self.silent_nodes, views, now))
         })
     }
 }
 
-type Decide<T> = fn(Look<'_>) -> Decision<T>;
+type Decide<T> = fn(DecisionContext<'_>) -> Decision<T>;
 
 impl Runbook for RecoverCluster {
     type State = RecoverState;
     type Prepared = ();
 
-    fn shell(&self) -> &Shell<RecoverState> {
-        &self.shell
+    fn plan_state(&self) -> &PlanState<RecoverState> {
+        &self.plan_state
     }
 
-    fn shell_mut(&mut self) -> &mut Shell<RecoverState> {
-        &mut self.shell
+    fn plan_state_mut(&mut self) -> &mut PlanState<RecoverState> {
+        &mut self.plan_state
     }
 
     fn turned_back(&self, begun: RecoverState) -> Work<'_, RecoverState> {
@@ -118,13 +123,13 @@ impl Runbook for RecoverCluster {
     }
 
     fn prepare(&self, direction: Direction) -> Work<'_, ()> {
-        let has_begun = direction == Direction::Undo || self.shell.is_continued;
+        let has_begun = direction == Direction::Undo || self.plan_state.is_continued;
         let create = if has_begun { decide::create_home } else { decide::create_namespace };
-        self.attempt(self.shell.state.clone(), create)
+        self.attempt(self.plan_state.state.clone(), create)
     }
 
     fn replaces(&self, found: &RecoverState) -> Result<bool, Refusal> {
-        if found.backup.file == self.shell.state.backup.file {
+        if found.backup.file == self.plan_state.state.backup.file {
             Ok(false)
         } else {
             Err(Refusal::AnotherRun)
@@ -140,7 +145,7 @@ impl Runbook for RecoverCluster {
     }
 
     fn decide(&self, state: &RecoverState, views: &Views, now: Timestamp) -> Decision<Event> {
-        decide::decide(Look::new(state, self.silent_nodes, views, now))
+        decide::decide(DecisionContext::new(state, self.silent_nodes, views, now))
     }
 
     fn conclude(&self, state: RecoverState, mut result: RunResult) -> Work<'_, RunResult> {
@@ -164,9 +169,9 @@ impl Runbook for RecoverCluster {
 
 impl Serialize for RecoverCluster {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        let Shell { connections, state, is_continued, .. } = &self.shell;
+        let PlanState { connections, state, is_continued, .. } = &self.plan_state;
         let details = json!({
-            "warnings": self.shell.warnings,
+            "warnings": self.plan_state.warnings,
             "backup": *state.backup,
             "host_names": self.addresses.host_names,
             "notices": self.notices,
@@ -177,11 +182,11 @@ impl Serialize for RecoverCluster {
 
 impl fmt::Display for RecoverCluster {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let state = &self.shell.state;
+        let state = &self.plan_state.state;
         writeln!(f, "recover {}", state.backup)?;
         state.listing().fmt(f)?;
         write_id(f, &state.backup)?;
-        write_warnings(f, &self.shell.warnings)?;
+        write_warnings(f, &self.plan_state.warnings)?;
         if state.is_undo {
             return f.write_str("This recovery is being undone.");
         }
@@ -206,6 +211,8 @@ impl fmt::Display for RecoverCluster {
 
 impl fmt::Debug for RecoverCluster {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("RecoverCluster").field("state", &self.shell.state).finish_non_exhaustive()
+        f.debug_struct("RecoverCluster")
+            .field("state", &self.plan_state.state)
+            .finish_non_exhaustive()
     }
 }

@@ -9,24 +9,24 @@ use hcp_core::jiff::Timestamp;
 use serde::{Serialize, Serializer};
 use serde_json::json;
 
-use super::backup_selector::{Wanted, write_id};
+use super::backup_selector::{BackupSelector, write_id};
 use super::unused_recording::UnusedRecording;
 use crate::NextAction;
 use crate::runbooks::adapter::connection::Connections;
-use crate::runbooks::data::decision::{Decision, Site, Views};
+use crate::runbooks::data::decision::{Decision, SideReader, Views};
 use crate::runbooks::data::error::{Fault, Stopped};
 use crate::runbooks::data::location::Side;
 use crate::runbooks::data::outage::{Downtime, Estimate};
 use crate::runbooks::data::reason::{Refusal, Remedy, rust_names};
 use crate::runbooks::data::result::RunResult;
 use crate::runbooks::data::steps::{Direction, RunState as _};
-use crate::runbooks::engine::driver::{Opening, Runbook, Shell, Work, claim};
+use crate::runbooks::engine::driver::{Opening, PlanState, Runbook, Work, claim};
 use crate::runbooks::engine::journal::new_run;
 use crate::runbooks::engine::step_loop;
 use crate::runbooks::procedures::restore::hindrance::{self, Hindrance};
-use crate::runbooks::procedures::restore::plan::{self, Details, Unfinished, etcd_generation};
+use crate::runbooks::procedures::restore::plan::{self, Details, ResumeMode, etcd_generation};
 use crate::runbooks::procedures::restore::state::{Event, Phase, RestoreState};
-use crate::runbooks::procedures::restore::table::{Step, Way};
+use crate::runbooks::procedures::restore::table::{RestoreStrategy, Step};
 use crate::runbooks::procedures::restore::{decide, resume};
 use crate::runbooks::rules::forecast::{warnings, write_warnings};
 use crate::runbooks::rules::notice::Notice;
@@ -35,7 +35,7 @@ use crate::runbooks::rules::space::needed_space;
 /// A planned restore. Use [`restore`](crate::runbooks::restore()) instead, which explains it.
 #[doc(hidden)]
 pub struct RestoreInPlace {
-    pub(crate) shell: Shell<RestoreState>,
+    pub(crate) plan_state: PlanState<RestoreState>,
     /// The generation of etcd's StatefulSet at the time of the plan.
     etcd_generation: Option<i64>,
     hindrances: Vec<Hindrance>,
@@ -46,16 +46,16 @@ pub struct RestoreInPlace {
 impl RestoreInPlace {
     pub(crate) async fn find(
         mut connections: Connections,
-        wanted: Wanted,
-        wish: Unfinished,
+        selector: BackupSelector,
+        resume_mode: ResumeMode,
     ) -> Result<Self, Stopped> {
         let location = connections.location.clone();
         let describe = |fault: Fault| fault.describe(&location);
         let run = new_run();
         // The generation is read before the journal, so that a restore that ends meanwhile changes it.
         let generation = step_loop::attempt(&connections, &run, |views, now| {
-            let site = views.site(Side::Only, now);
-            Ok((hindrance::all(site)?, etcd_generation(site)?))
+            let reader = views.reader(Side::Only, now);
+            Ok((hindrance::all(reader)?, etcd_generation(reader)?))
         });
         let (hindrances, etcd_generation) = generation.await.map_err(describe)?;
         let found = claim(&connections).unfinished::<RestoreState>().await.map_err(describe)?;
@@ -64,21 +64,22 @@ impl RestoreInPlace {
         let unfinished = found.as_ref().map(RestoreState::situation);
         let describe = |fault: Fault| Stopped { unfinished, ..describe(fault) };
         let run = found.as_ref().map_or(run, |found| found.run.clone());
-        let kept = found.as_ref().filter(|found| wish != Unfinished::Replace || !found.has_begun());
+        let kept =
+            found.as_ref().filter(|found| resume_mode != ResumeMode::Replace || !found.has_begun());
         let earlier = kept.map(|kept| (&*kept.backup, kept.fold.as_ref()));
-        let (named, fold) = wanted.resolve(&mut connections, earlier).await.map_err(describe)?;
+        let (named, fold) = selector.resolve(&mut connections, earlier).await.map_err(describe)?;
         if let Some((kept, fold)) = kept.zip(fold.as_ref())
             && named.is_none()
-            && wish != Unfinished::Undo
+            && resume_mode != ResumeMode::Undo
             && !kept.is_undo()
             && kept.done() < kept.number_of(Step::AllowRepairs) - 1
         {
             fold.repeat(&mut connections, &kept.backup).await.map_err(describe)?;
         }
         let planned = step_loop::attempt(&connections, &run, |views, now| {
-            let site = views.site(Side::Only, now);
-            let state = plan::plan(found.as_ref(), wish, named.as_ref(), &run, site)?;
-            Ok((plan::risks(&state, wish, site)?, Details::of(&state, site)?, state))
+            let reader = views.reader(Side::Only, now);
+            let state = plan::plan(found.as_ref(), resume_mode, named.as_ref(), &run, reader)?;
+            Ok((plan::risks(&state, resume_mode, reader)?, Details::of(&state, reader)?, state))
         })
         .await;
         let (risks, details, state, obstacle) = match (planned.map_err(describe), found) {
@@ -92,10 +93,10 @@ impl RestoreInPlace {
             (Err(obstacle), _) => return Err(obstacle),
         };
         connections.location.target.uid = Some(state.uid.clone());
-        let has_choice = match wish {
-            Unfinished::Continue => !state.has_begun(),
-            Unfinished::Replace => true,
-            Unfinished::Undo => false,
+        let has_choice = match resume_mode {
+            ResumeMode::Continue => !state.has_begun(),
+            ResumeMode::Replace => true,
+            ResumeMode::Undo => false,
         };
         let notices = if has_choice && state.backup.folded.is_none() {
             UnusedRecording::after(&connections.store, &state.backup).boxed().await.notices
@@ -103,17 +104,18 @@ impl RestoreInPlace {
             Vec::new()
         };
         let warnings = warnings(&risks, &location);
-        let shell = Shell { obstacle, warnings, ..Shell::new(connections, state, is_continued) };
-        Ok(Self { shell, etcd_generation, hindrances, details, notices })
+        let plan_state =
+            PlanState { obstacle, warnings, ..PlanState::new(connections, state, is_continued) };
+        Ok(Self { plan_state, etcd_generation, hindrances, details, notices })
     }
 
     fn attempt<T: Send + 'static>(&self, state: RestoreState, decide: Decide<T>) -> Work<'_, T> {
-        self.shell
-            .attempt(state, move |state, views, now| decide(state, views.site(Side::Only, now)))
+        self.plan_state
+            .attempt(state, move |state, views, now| decide(state, views.reader(Side::Only, now)))
     }
 
     fn write_outage(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let state = &self.shell.state;
+        let state = &self.plan_state.state;
         let [stop, start] = [Step::StopServers, Step::StartServers].map(|it| state.number_of(it));
         write!(f, "The API is down from step {stop} to step {start}")?;
         self.estimate().iter().try_for_each(|estimate| write!(f, ", for {estimate}"))?;
@@ -125,18 +127,18 @@ impl RestoreInPlace {
     }
 }
 
-type Decide<T> = fn(&RestoreState, Site<'_>) -> Decision<T>;
+type Decide<T> = fn(&RestoreState, SideReader<'_>) -> Decision<T>;
 
 impl Runbook for RestoreInPlace {
     type State = RestoreState;
     type Prepared = ();
 
-    fn shell(&self) -> &Shell<RestoreState> {
-        &self.shell
+    fn plan_state(&self) -> &PlanState<RestoreState> {
+        &self.plan_state
     }
 
-    fn shell_mut(&mut self) -> &mut Shell<RestoreState> {
-        &mut self.shell
+    fn plan_state_mut(&mut self) -> &mut PlanState<RestoreState> {
+        &mut self.plan_state
     }
 
     fn advice(&self) -> Vec<NextAction> {
@@ -144,10 +146,10 @@ impl Runbook for RestoreInPlace {
     }
 
     fn estimate(&self) -> Option<Estimate> {
-        let Shell { state, connections, .. } = &self.shell;
-        let estimate = match state.way {
-            Way::Prepared => self.details.starts?.prepared_restore(state.backup.size),
-            Way::Script => self.details.starts?.plain_restore(state.backup.size),
+        let PlanState { state, connections, .. } = &self.plan_state;
+        let estimate = match state.strategy {
+            RestoreStrategy::Prepared => self.details.starts?.prepared_restore(state.backup.size),
+            RestoreStrategy::Script => self.details.starts?.plain_restore(state.backup.size),
         };
         (!state.is_undo() && state.downtime == Downtime::default())
             .then(|| estimate.with_graceful_stop(connections.options.graceful_stop))
@@ -159,12 +161,12 @@ impl Runbook for RestoreInPlace {
 
     fn prepare(&self, direction: Direction) -> Work<'_, ()> {
         async move {
-            let Shell { state, is_continued, .. } = &self.shell;
+            let PlanState { state, is_continued, .. } = &self.plan_state;
             match direction {
                 Direction::Undo if state.attempts > 0 => Err(Refusal::ReplacementHasNoUndo.into()),
                 Direction::Run if !is_continued => {
                     let found =
-                        self.attempt(state.clone(), |_, site| etcd_generation(site)).await?;
+                        self.attempt(state.clone(), |_, reader| etcd_generation(reader)).await?;
                     if found == self.etcd_generation {
                         Ok(())
                     } else {
@@ -178,7 +180,7 @@ impl Runbook for RestoreInPlace {
     }
 
     fn replaces(&self, found: &RestoreState) -> Result<bool, Refusal> {
-        resume::replaces(&self.shell.state, found)
+        resume::replaces(&self.plan_state.state, found)
     }
 
     fn open(&self, direction: Direction, state: RestoreState) -> Work<'_, Opening<RestoreState>> {
@@ -198,7 +200,7 @@ impl Runbook for RestoreInPlace {
     }
 
     fn decide(&self, state: &RestoreState, views: &Views, now: Timestamp) -> Decision<Event> {
-        decide::decide(state, views.site(Side::Only, now))
+        decide::decide(state, views.reader(Side::Only, now))
     }
 
     fn conclude(&self, state: RestoreState, mut result: RunResult) -> Work<'_, RunResult> {
@@ -212,7 +214,7 @@ impl Runbook for RestoreInPlace {
         );
         async move {
             let left = self.attempt(state.clone(), decide::left).await?;
-            let left = warnings(&left, &self.shell.connections.location);
+            let left = warnings(&left, &self.plan_state.connections.location);
             result.notes.extend(left.iter().map(|work| format!("{work:#}")));
             self.attempt(state, resume::outdate_undone_backup).await.map(|()| result)
         }
@@ -227,9 +229,9 @@ impl Runbook for RestoreInPlace {
 
 impl Serialize for RestoreInPlace {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        let Shell { connections, state, is_continued, .. } = &self.shell;
+        let PlanState { connections, state, is_continued, .. } = &self.plan_state;
         let details = json!({
-            "warnings": self.shell.warnings,
+            "warnings": self.plan_state.warnings,
             "backup": *state.backup,
             "needed_space": needed_space(&state.backup),
             "estimated_outage_seconds": self.estimate(),
@@ -237,7 +239,7 @@ impl Serialize for RestoreInPlace {
             "hindrances": self.hindrances,
             "survivors": self.details.survivors,
             "unsaved": self.details.unsaved,
-            "obstacle": self.shell.obstacle.as_ref().map(ToString::to_string),
+            "obstacle": self.plan_state.obstacle.as_ref().map(ToString::to_string),
         });
         state.planned(&connections.location, *is_continued, details).serialize(to)
     }
@@ -245,12 +247,12 @@ impl Serialize for RestoreInPlace {
 
 impl fmt::Display for RestoreInPlace {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Shell { connections, state, obstacle, .. } = &self.shell;
+        let PlanState { connections, state, obstacle, .. } = &self.plan_state;
         let backup = &state.backup;
         writeln!(f, "restore {} from {backup}", connections.location.target)?;
         state.listing().fmt(f)?;
         write_id(f, &state.backup)?;
-        write_warnings(f, &self.shell.warnings)?;
+        write_warnings(f, &self.plan_state.warnings)?;
         for hindrance in &self.hindrances {
             writeln!(f, "Obstacle: {hindrance}")?;
         }
@@ -315,6 +317,8 @@ impl fmt::Display for RestoreInPlace {
 
 impl fmt::Debug for RestoreInPlace {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("RestoreInPlace").field("state", &self.shell.state).finish_non_exhaustive()
+        f.debug_struct("RestoreInPlace")
+            .field("state", &self.plan_state.state)
+            .finish_non_exhaustive()
     }
 }

@@ -8,7 +8,7 @@ use serde::Serialize;
 use tokio::time::Instant;
 
 use crate::runbooks::adapter::connection::Connections;
-use crate::runbooks::data::decision::{Decision, Site};
+use crate::runbooks::data::decision::{Decision, SideReader};
 use crate::runbooks::data::error::{Fault, Stopped};
 use crate::runbooks::data::location::{Location, Side};
 use crate::runbooks::data::reason::Reason;
@@ -41,7 +41,7 @@ impl SafeRemedy {
     ) -> Result<RemedyPlan, Stopped> {
         let location = Location::parse(&cluster.to_string()).map_err(Stopped::bad_name)?;
         let connections = Connections::without_store(&[client], location);
-        let changes = until(&connections, |site| decide::changes(&self, site)).await?;
+        let changes = until(&connections, |reader| decide::changes(&self, reader)).await?;
         Ok(RemedyPlan {
             connections,
             remedy: self,
@@ -59,9 +59,9 @@ impl RemedyPlan {
         let Self { connections, remedy, .. } = &self;
         // The caller may have waited so long that each heartbeat would look too old.
         connections.forget_old_heartbeats().await;
-        let changes = until(connections, |site| decide::changes(remedy, site)).await?;
-        until(connections, |site| site.apply_all(changes.clone())).await?;
-        let left = until(connections, |site| decide::finish(remedy, site)).await?;
+        let changes = until(connections, |reader| decide::changes(remedy, reader)).await?;
+        until(connections, |reader| reader.apply_all(changes.clone())).await?;
+        let left = until(connections, |reader| decide::finish(remedy, reader)).await?;
         Ok(left.iter().map(|work| work.describe(&connections.location)).collect())
     }
 }
@@ -69,12 +69,14 @@ impl RemedyPlan {
 /// Repeats a decision while it waits.
 async fn until<T: Send>(
     connections: &Connections,
-    decide: impl Fn(Site<'_>) -> Decision<T> + Send + Sync,
+    decide: impl Fn(SideReader<'_>) -> Decision<T> + Send + Sync,
 ) -> Result<T, Stopped> {
     let begun = Instant::now();
     loop {
-        match step_loop::attempt(connections, "", |views, now| decide(views.site(Side::Only, now)))
-            .await
+        match step_loop::attempt(connections, "", |views, now| {
+            decide(views.reader(Side::Only, now))
+        })
+        .await
         {
             Err(Fault::Waiting(_)) if begun.elapsed() < PATIENCE => {
                 connections.process.rest().await;

@@ -82,11 +82,11 @@ impl Salvage {
 
 async fn survey(connections: &Connections) -> Result<Survivors, Fault> {
     let mut found = step_loop::attempt(connections, "", |views, now| {
-        let site = views.site(Side::Only, now);
-        let mut found = survivors::find(site)?;
-        survivors::skip_lost_volumes(site, &mut found)?;
+        let reader = views.reader(Side::Only, now);
+        let mut found = survivors::find(reader)?;
+        survivors::skip_lost_volumes(reader, &mut found)?;
         if found.members.iter().any(|member| member.data == MemberData::Unread) {
-            site.probe(Probe::MayExec)?;
+            reader.probe(Probe::MayExec)?;
         }
         Ok(found)
     })

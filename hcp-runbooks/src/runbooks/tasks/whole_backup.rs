@@ -58,15 +58,15 @@ pub async fn cluster_objects(
 pub async fn backup_gaps(client: &Client, cluster: &str) -> Result<Vec<BackupGap>, Stopped> {
     let location = Location::parse(cluster).map_err(Stopped::bad_name)?;
     let connections = Connections::without_store(&[client], location);
-    step_loop::attempt(&connections, "", |views, now| contents::gaps(views.site(Side::Only, now)))
+    step_loop::attempt(&connections, "", |views, now| contents::gaps(views.reader(Side::Only, now)))
         .await
         .map_err(|fault| fault.describe(&connections.location))
 }
 
 async fn attachment(connections: &Connections) -> Result<Attachment, Fault> {
     let (ids, gaps) = step_loop::attempt(connections, "", |views, now| {
-        let site = views.site(Side::Only, now);
-        Ok((contents::of_cluster(site)?, contents::gaps(site)?))
+        let reader = views.reader(Side::Only, now);
+        Ok((contents::of_cluster(reader)?, contents::gaps(reader)?))
     })
     .await?;
     // A role from before hosts were saved must not stop the backups.

@@ -12,7 +12,7 @@ use serde_json::{from_value, json};
 
 use super::process::{Modelled, Run};
 use crate::GitOps;
-use crate::runbooks::data::decision::{Next, Probe, Seen, Views};
+use crate::runbooks::data::decision::{EngineRequest, Probe, ReadState, Views};
 use crate::runbooks::data::location::Side;
 use crate::runbooks::data::reason::{Reason, Wait};
 use crate::runbooks::data::steps::Direction;
@@ -95,7 +95,7 @@ impl Trouble {
                 view.key_secrets.extend(names.map(|(secret, key)| (secret.into(), key.into())));
                 view.cluster().managed_keys = has_status.then(|| ["key".to_owned()].into());
                 let probe = Probe::HasEncryptionKey("key-1".to_owned());
-                world.views.probes[side].push((probe, Seen::Known(false)));
+                world.views.probes[side].push((probe, ReadState::Known(false)));
             }
             Self::Cordoned(number) => {
                 if let Some(node) = nodes.find(|node| node.name == name(number)) {
@@ -173,10 +173,10 @@ fn remedy(words: &[&str], world: &mut World) {
         ["replace-volume", _, member] => SafeRemedy::ReplaceVolume(member.into()),
         _ => unreachable!("hcpctl remedy {words:?}"),
     };
-    let changes = decide::changes(&remedy, world.views.site(Side::Only, world.now)).unwrap();
+    let changes = decide::changes(&remedy, world.views.reader(Side::Only, world.now)).unwrap();
     let run = |views: &Views, now| {
-        let site = views.site(Side::Only, now);
-        site.apply_all(changes.clone()).and_then(|()| decide::finish(&remedy, site))
+        let reader = views.reader(Side::Only, now);
+        reader.apply_all(changes.clone()).and_then(|()| decide::finish(&remedy, reader))
     };
     attempt(world, "", run, &mut |_, _| false).unwrap();
 }
@@ -244,13 +244,13 @@ impl Day {
                     return Ok(run);
                 }
                 Err(Exit::Killed) => {}
-                Err(Exit::Stopped(Next::Refuse(_)))
+                Err(Exit::Stopped(EngineRequest::Refuse(_)))
                     if !is_predictable || run.world.serves(SOURCE) =>
                 {
                     self.obey(&ended.unwrap_err(), &mut run.world)?;
                 }
                 Err(exit) if is_predictable => return Err(format!("not foreseen: {exit:?}")),
-                Err(Exit::Stopped(Next::Wait(Wait::MajorityGone { .. })))
+                Err(Exit::Stopped(EngineRequest::Wait(Wait::MajorityGone { .. })))
                     if self.followed.len() < 20 =>
                 {
                     self.followed.push("majority-gone");
@@ -333,7 +333,7 @@ fn a_restore_never_makes_a_bad_day_worse() {
         let mut run = day.play::<RestoreState>(world)?;
         for _ in MACHINES {
             run.world.settle();
-            let work = left(&run.state, run.world.views.site(Side::Only, run.world.now)).unwrap();
+            let work = left(&run.state, run.world.views.reader(Side::Only, run.world.now)).unwrap();
             for reason in warnings(&work, &location()) {
                 day.followed.extend(follow(&reason, &mut run.world).then_some(reason.id));
             }

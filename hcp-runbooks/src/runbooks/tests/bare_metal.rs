@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::process::{Modelled as _, Run, assert_rows};
-use crate::runbooks::data::decision::{Failure, Next, Probe, Seen};
+use crate::runbooks::data::decision::{EngineRequest, Failure, Probe, ReadState};
 use crate::runbooks::data::steps::Direction::{self, Undo};
 use crate::runbooks::data::view::hub::{Attachment, ManagedCluster};
 use crate::runbooks::data::view::network::NetworkPod;
@@ -14,7 +14,7 @@ use crate::runbooks::model::samples::{self, MACHINES, owner, read};
 use crate::runbooks::model::world::{Broken, DESTINATION, SOURCE, World};
 use crate::runbooks::procedures::clean_up::decide as clean_up;
 use crate::runbooks::procedures::clean_up::decide::STEPS;
-use crate::runbooks::procedures::move_cluster::context::Look;
+use crate::runbooks::procedures::move_cluster::context::DecisionContext;
 use crate::runbooks::procedures::move_cluster::network;
 use crate::runbooks::procedures::move_cluster::state::MoveState;
 use crate::runbooks::procedures::move_cluster::table::Step::{
@@ -89,7 +89,8 @@ fn take_port(world: &mut World) {
 }
 
 fn lose_namespace(world: &mut World) {
-    world.views.probes[DESTINATION].push((Probe::HasNamespace("hosts".into()), Seen::Known(false)));
+    world.views.probes[DESTINATION]
+        .push((Probe::HasNamespace("hosts".into()), ReadState::Known(false)));
 }
 
 #[rustfmt::skip]
@@ -156,10 +157,10 @@ fn ovn_pods_that_are_left_out_or_out_of_reach_stay_and_only_the_second_get_a_not
 
     let mut unreached = skipped;
     unreached.options.choices.skip_network_restart = false;
-    unreached.destination().network = Seen::Unreachable(Failure::default());
+    unreached.destination().network = ReadState::Unreachable(Failure::default());
     let World { views, now, .. } = &unreached.world;
-    let look = Look::new(&unreached.state, &unreached.options.choices, views, *now);
-    let note = network::restart(look).unwrap().unwrap();
+    let context = DecisionContext::new(&unreached.state, &unreached.options.choices, views, *now);
+    let note = network::restart(context).unwrap().unwrap();
     assert!(
         note.contains(
             "oc --kubeconfig <FILE of the hosted cluster> delete pod -n openshift-ovn-kubernetes"
@@ -194,7 +195,7 @@ fn clean(world: &mut World, mut effects: usize) -> Result<(), Exit> {
             let decide = |views: &_, now| clean_up::decide(row.step, clean_up::sides(views, now));
             match attempt(world, clean_up::RUN, decide, &mut hook) {
                 Ok(()) => break,
-                Err(Exit::Stopped(Next::Wait(_))) if attempts < 40 => world.tick(),
+                Err(Exit::Stopped(EngineRequest::Wait(_))) if attempts < 40 => world.tick(),
                 Err(exit) => return Err(exit),
             }
         }

@@ -6,14 +6,14 @@ use serde_json::{Value, from_value, json};
 
 use super::bad_days::Trouble::{self, ArgoCd, Cordoned, Dead, Gone, Rolled, Upgraded};
 use super::process::Run;
-use crate::runbooks::data::decision::{Failure, Seen, SiteView};
+use crate::runbooks::data::decision::{Failure, ReadState, SiteView};
 use crate::runbooks::data::location::Side;
 use crate::runbooks::data::steps::Direction;
 use crate::runbooks::data::view::placement::{Demands, ManagementNode, WaitingPod};
 use crate::runbooks::data::view::workloads::{API_SERVER, ETCD};
 use crate::runbooks::model::samples::{self, location};
 use crate::runbooks::model::world::{SOURCE, World};
-use crate::runbooks::procedures::restore::plan::{Details, Unfinished, risks};
+use crate::runbooks::procedures::restore::plan::{Details, ResumeMode, risks};
 use crate::runbooks::procedures::restore::state::RestoreState;
 use crate::runbooks::procedures::restore::table::Step;
 use crate::runbooks::rules::forecast::warnings;
@@ -50,11 +50,11 @@ const ROWS: &[Row] = &[
         lose_secret(view);
         view.etcd.health.revision = None;
     }),
-    ("not-checked", &[], |view| view.missing_references = Seen::Unreachable(Failure::default())),
+    ("not-checked", &[], |view| view.missing_references = ReadState::Unreachable(Failure::default())),
     ("", &[Trouble::Denied("kube-scheduler")], |_| {}),
     ("admission-unproven", &[Trouble::Denied(ETCD)], |view| view.denials[0].is_proof = false),
     ("start-denied template-unproven not-checked", &[Trouble::Denied(ETCD), Trouble::StuckRollout], |view| view.etcd.health.revision = None),
-    ("not-checked", &[], |view| view.denials = Seen::Unreachable(Failure::default())),
+    ("not-checked", &[], |view| view.denials = ReadState::Unreachable(Failure::default())),
     ("release-differs", &[], |view| {
         view.inventory.version = Some(view.cluster().history[0].version.clone());
         view.cluster().wanted_version = Some("4.22.1".into());
@@ -95,9 +95,9 @@ const ROWS: &[Row] = &[
     ("audit-events-lost", &[], |view| view.cluster().has_audit_webhook = true),
     ("", &[], |view| [view.cluster().has_audit_webhook, *view.stops_gracefully] = [true; 2]),
     ("not-checked not-checked not-checked", &[Cordoned(1)], |view| {
-        view.management_nodes = Seen::Unreachable(Failure::default());
-        view.overdrafts = Seen::Unreachable(Failure::default());
-        view.machines = Seen::Unreachable(Failure::default());
+        view.management_nodes = ReadState::Unreachable(Failure::default());
+        view.overdrafts = ReadState::Unreachable(Failure::default());
+        view.machines = ReadState::Unreachable(Failure::default());
     }),
 ];
 
@@ -118,8 +118,8 @@ fn a_plan_refuses_only_what_would_fail_and_warns_of_the_rest() {
         change(&mut world.views.sites[SOURCE]);
         let reasons = match Run::<RestoreState>::plan(world) {
             Ok(Run { world, state, .. }) => {
-                let site = world.views.site(Side::Only, world.now);
-                warnings(&risks(&state, Unfinished::Continue, site).unwrap(), &location())
+                let reader = world.views.reader(Side::Only, world.now);
+                warnings(&risks(&state, ResumeMode::Continue, reader).unwrap(), &location())
             }
             Err(exit) => exit.reasons(),
         };
@@ -133,7 +133,7 @@ fn members_are_compared_with_the_chosen_backup_and_salvaged_only_without_a_quoru
     for (troubles, should_salvage) in [(&[Gone(2)][..], false), (&[Gone(1), Gone(2)], true)] {
         let Run { world, mut state, .. } = Run::<RestoreState>::plan(world_with(troubles)).unwrap();
         std::sync::Arc::make_mut(&mut state.backup).revision = 1;
-        let details = Details::of(&state, world.views.site(Side::Only, world.now)).unwrap();
+        let details = Details::of(&state, world.views.reader(Side::Only, world.now)).unwrap();
         assert_eq!(details.should_salvage, should_salvage);
         assert_eq!(details.survivors.unwrap().backup.unwrap().revision, 1);
     }
@@ -169,7 +169,7 @@ fn a_named_backup_of_unknown_origin_is_a_warning() {
     view.cluster().openshift_id = Some("1".into());
     view.etcd.members.clear();
     let found =
-        risks(&state, Unfinished::Continue, world.views.site(Side::Only, world.now)).unwrap();
+        risks(&state, ResumeMode::Continue, world.views.reader(Side::Only, world.now)).unwrap();
     assert!(warnings(&found, &location()).iter().any(|reason| reason.id == "origin-unproven"));
 }
 

@@ -4,7 +4,7 @@ use hcp_core::platform::PlatformType;
 use serde_json::json;
 
 use super::process::{Run, assert_rows};
-use crate::runbooks::data::decision::{Failure, Probe, Seen, SiteView};
+use crate::runbooks::data::decision::{Failure, Probe, ReadState, SiteView};
 use crate::runbooks::data::effect::Effect;
 use crate::runbooks::data::options::MoveChoices;
 use crate::runbooks::data::steps::Direction::{self, Undo};
@@ -62,7 +62,7 @@ fn stop_source_etcd(run: &mut Move) {
 
 fn lose_backup(run: &mut Move) {
     let probe = Probe::BackupIsIntact(run.state.backups.returned.clone().unwrap());
-    run.world.views.probes[SOURCE].insert(0, (probe, Seen::Unreachable(Failure::default())));
+    run.world.views.probes[SOURCE].insert(0, (probe, ReadState::Unreachable(Failure::default())));
 }
 
 /// Only the source has external DNS.
@@ -120,7 +120,7 @@ const OBSTACLES: &[(&str, Change)] = &[
     ("no-storage-class", |run| {
         run.source().etcd_set().storage_classes.push("fast".into());
         let probe = Probe::HasStorageClass("fast".into());
-        run.world.views.probes[DESTINATION].push((probe, Seen::Known(false)));
+        run.world.views.probes[DESTINATION].push((probe, ReadState::Known(false)));
     }),
     ("user-volumes: such as pvc-1", |run| run.source().user_volumes.push("pvc-1".into())),
     ("addresses-stay: will delete api.test", lose_external_dns),
@@ -128,7 +128,7 @@ const OBSTACLES: &[(&str, Change)] = &[
     ("key-rotating operator-down pool-rolls-out namespace-taken unchecked", |run| {
         run.source().cluster().is_rotating = true;
         run.source().roots.pools[0].is_updating = true;
-        run.source().etcd = Seen::Unreachable(Failure::default());
+        run.source().etcd = ReadState::Unreachable(Failure::default());
         *run.destination().operator_is_down = true;
         *run.destination().namespace = Some(Namespace::default());
     }),
@@ -252,7 +252,7 @@ const AT_TURN: &[(Step, &str, Change)] = &[
     (StartPools, "volatile-volumes",
         |run| run.destination().workloads.others[1].deletes_volumes = true),
     (StartPools, "machine-left-behind", |run| run.destination().machines.push(machine("new"))),
-    (StartPools, "", |run| run.destination().routes = Seen::Unreachable(Failure::default())),
+    (StartPools, "", |run| run.destination().routes = ReadState::Unreachable(Failure::default())),
     (RemoveSource, "too-late-to-undo", |_| {}),
     (Step::End, "too-late-to-undo", |_| {}),
 ];

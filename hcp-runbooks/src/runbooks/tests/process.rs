@@ -2,7 +2,7 @@
 
 use hcp_core::jiff::Timestamp;
 
-use crate::runbooks::data::decision::{Decision, Next, SiteView, Views, refuse};
+use crate::runbooks::data::decision::{Decision, EngineRequest, SiteView, Views, refuse};
 use crate::runbooks::data::effect::Effect;
 use crate::runbooks::data::location::Side;
 use crate::runbooks::data::options::MoveChoices;
@@ -16,11 +16,11 @@ use crate::runbooks::model::samples::location;
 use crate::runbooks::model::tests::RUN;
 use crate::runbooks::model::world::{Broken, DESTINATION, SOURCE, World};
 use crate::runbooks::procedures::move_cluster as moving;
-use crate::runbooks::procedures::move_cluster::context::Look;
+use crate::runbooks::procedures::move_cluster::context::DecisionContext;
 use crate::runbooks::procedures::move_cluster::state::MoveState;
 use crate::runbooks::procedures::move_cluster::table::Guard;
 use crate::runbooks::procedures::recover::context::SilentNodes;
-use crate::runbooks::procedures::restore::plan::Unfinished;
+use crate::runbooks::procedures::restore::plan::ResumeMode;
 use crate::runbooks::procedures::restore::state::RestoreState;
 use crate::runbooks::procedures::restore::{self, resume};
 
@@ -88,26 +88,26 @@ impl Modelled for MoveState {
     ) -> Decision<Self> {
         let planned =
             moving::plan::plan(Some(self), &options.choices, &self.run, views, now)?.unwrap();
-        let look = Look::new(&planned, &options.choices, views, now);
+        let context = DecisionContext::new(&planned, &options.choices, views, now);
         match direction {
-            Direction::Run => moving::turn::forward(look),
-            Direction::Undo => moving::turn::back(look),
+            Direction::Run => moving::turn::forward(context),
+            Direction::Undo => moving::turn::back(context),
         }
     }
 
     fn decide(&self, options: &Options, views: &Views, now: Timestamp) -> Decision<Self::Event> {
-        let look = Look::new(self, &options.choices, views, now);
-        let Some(removed) = options.without else { return moving::decide::decide(look) };
+        let context = DecisionContext::new(self, &options.choices, views, now);
+        let Some(removed) = options.without else { return moving::decide::decide(context) };
         let mut guards = self.row().unwrap().guards.to_vec();
         guards.retain(|guard| *guard != removed);
-        moving::decide::decide_with(look, &guards)
+        moving::decide::decide_with(context, &guards)
     }
 
     fn clean_up(&self, views: &Views, now: Timestamp) -> Decision {
         if self.is_undo() {
             Ok(())
         } else {
-            moving::forward::remove_namespace(views.site(Side::Source, now), "old")
+            moving::forward::remove_namespace(views.reader(Side::Source, now), "old")
         }
     }
 
@@ -132,7 +132,7 @@ impl Modelled for MoveState {
 
 impl Modelled for RestoreState {
     fn plan(views: &Views, now: Timestamp) -> Decision<Self> {
-        restore::plan::plan(None, Unfinished::Continue, None, RUN, views.site(Side::Only, now))
+        restore::plan::plan(None, ResumeMode::Continue, None, RUN, views.reader(Side::Only, now))
     }
 
     fn turn(
@@ -142,22 +142,25 @@ impl Modelled for RestoreState {
         views: &Views,
         now: Timestamp,
     ) -> Decision<Self> {
-        let site = views.site(Side::Only, now);
-        let planned = restore::plan::plan(Some(self), Unfinished::Continue, None, &self.run, site)?;
+        let reader = views.reader(Side::Only, now);
+        let planned =
+            restore::plan::plan(Some(self), ResumeMode::Continue, None, &self.run, reader)?;
         match direction {
-            _ if resume::is_abandoned(&planned, site)? => refuse(resume::release(&planned, site)?),
-            Direction::Run => resume::forward(&planned, site),
-            Direction::Undo => resume::back(&planned, site),
+            _ if resume::is_abandoned(&planned, reader)? => {
+                refuse(resume::release(&planned, reader)?)
+            }
+            Direction::Run => resume::forward(&planned, reader),
+            Direction::Undo => resume::back(&planned, reader),
         }
     }
 
     fn decide(&self, _: &Options, views: &Views, now: Timestamp) -> Decision<Self::Event> {
-        restore::decide::decide(self, views.site(Side::Only, now))
+        restore::decide::decide(self, views.reader(Side::Only, now))
     }
 
     fn anew(&self, views: &Views, now: Timestamp) -> Decision<Self> {
-        let site = views.site(Side::Only, now);
-        restore::plan::plan(Some(self), Unfinished::Replace, Some(&self.backup), &self.run, site)
+        let reader = views.reader(Side::Only, now);
+        restore::plan::plan(Some(self), ResumeMode::Replace, Some(&self.backup), &self.run, reader)
     }
 
     fn clean_up(&self, _: &Views, _: Timestamp) -> Decision {
@@ -268,7 +271,7 @@ impl<S: Modelled> Run<S> {
             match attempt(world, state.run(), decide, &mut |world, effect| {
                 hook(world, state, effect)
             }) {
-                Err(Exit::Stopped(Next::Wait(_) | Next::Unreachable(_)))
+                Err(Exit::Stopped(EngineRequest::Wait(_) | EngineRequest::Unreachable(_)))
                     if attempts < MAX_ATTEMPTS =>
                 {
                     world.tick();
@@ -283,10 +286,10 @@ impl<S: Modelled> Run<S> {
 impl Exit {
     pub(crate) fn reasons(&self) -> Vec<Reason> {
         match self {
-            Self::Stopped(Next::Refuse(refusals)) => {
+            Self::Stopped(EngineRequest::Refuse(refusals)) => {
                 refusals.iter().map(|refusal| refusal.describe(&location())).collect()
             }
-            Self::Stopped(Next::Wait(wait)) => vec![wait.describe(&location())],
+            Self::Stopped(EngineRequest::Wait(wait)) => vec![wait.describe(&location())],
             _ => Vec::new(),
         }
     }

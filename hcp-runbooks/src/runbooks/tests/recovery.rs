@@ -23,7 +23,7 @@ use crate::runbooks::engine::journal::record::decode;
 use crate::runbooks::model::samples::{self, MACHINES};
 use crate::runbooks::model::tests::{RUN as RUN_ID, flawed};
 use crate::runbooks::model::world::{Broken, DESTINATION, SOURCE, World};
-use crate::runbooks::procedures::recover::context::{Look, SilentNodes};
+use crate::runbooks::procedures::recover::context::{DecisionContext, SilentNodes};
 use crate::runbooks::procedures::recover::state::RecoverState;
 use crate::runbooks::procedures::recover::table::Step::{
     self, AdoptMachines, AwaitNodes, CopyMachines, End, StartCluster, StartEtcd,
@@ -59,8 +59,8 @@ impl Modelled for RecoverState {
     }
 
     fn plan(views: &Views, now: Timestamp) -> Decision<Self> {
-        let state = plan::choose(None, None, RUN_ID, views.site(Side::Destination, now))?;
-        plan::has_no_obstacle(Look::new(&state, SilentNodes::Await, views, now))?;
+        let state = plan::choose(None, None, RUN_ID, views.reader(Side::Destination, now))?;
+        plan::has_no_obstacle(DecisionContext::new(&state, SilentNodes::Await, views, now))?;
         Ok(state)
     }
 
@@ -71,17 +71,17 @@ impl Modelled for RecoverState {
         views: &Views,
         now: Timestamp,
     ) -> Decision<Self> {
-        let look = Look::new(self, options.silent_nodes, views, now);
-        decide::create_namespace(look)?;
-        if direction == Undo { undo::back(look) } else { undo::forward(look) }
+        let context = DecisionContext::new(self, options.silent_nodes, views, now);
+        decide::create_namespace(context)?;
+        if direction == Undo { undo::back(context) } else { undo::forward(context) }
     }
 
     fn decide(&self, options: &Options, views: &Views, now: Timestamp) -> Decision<Self::Event> {
-        decide::decide(Look::new(self, options.silent_nodes, views, now))
+        decide::decide(DecisionContext::new(self, options.silent_nodes, views, now))
     }
 
     fn clean_up(&self, views: &Views, now: Timestamp) -> Decision {
-        undo::remove_namespace(Look::new(self, SilentNodes::Await, views, now))
+        undo::remove_namespace(DecisionContext::new(self, SilentNodes::Await, views, now))
     }
 
     fn check_end(&self, world: &World) -> Result<(), Broken> {
@@ -105,8 +105,13 @@ impl Modelled for RecoverState {
 }
 
 pub(super) fn result(run: &Recovery) -> Recovered {
-    adoption::report(Look::new(&run.state, SilentNodes::Await, &run.world.views, run.world.now))
-        .unwrap()
+    adoption::report(DecisionContext::new(
+        &run.state,
+        SilentNodes::Await,
+        &run.world.views,
+        run.world.now,
+    ))
+    .unwrap()
 }
 
 /// Adds a backup to the store, as its newest one.
@@ -196,7 +201,7 @@ fn a_cluster_that_could_not_be_rebuilt_gets_no_whole_backup() {
         change(&mut world);
         (
             expected,
-            contents::of_cluster(world.views.site(Side::Only, world.now))
+            contents::of_cluster(world.views.reader(Side::Only, world.now))
                 .err()
                 .map(crate::runbooks::model::attempt::Exit::Stopped),
         )

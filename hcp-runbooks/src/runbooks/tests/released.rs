@@ -84,7 +84,7 @@ fn every_record_of_format_8_continues_at_its_step() {
     assert_eq!(last_of::<MoveState>("undo-early").phase.route(), Some(Route::Early));
     assert_eq!(last_of::<MoveState>("undo-own").phase.route(), Some(Route::OwnData));
     // The volumes have directories of this name, and etcd has started at this revision.
-    let script = last_of::<MoveState>("undo-refill").refill().unwrap().script;
+    let script = last_of::<MoveState>("undo-refill").member_restore().unwrap().script;
     assert_eq!(
         (&*script.directory, script.revision),
         ("e35f9ba6-back-1798442808758", 3_596_885_617_516)
@@ -238,7 +238,7 @@ fn every_record_of_a_move_resumes_and_undoes() {
             run = run.until(Direction::Undo, route.rows()[0].step);
         }
         let found = resume_and_undo(run, name, |run| {
-            if let Some(generation) = run.state.stops.source
+            if let Some(generation) = run.state.stop_generations.source
                 && !run.source().workloads.wants_api()
             {
                 run.source().workload(API_SERVER).generation = generation;

@@ -46,8 +46,8 @@ fn a_remedy_refuses_when_it_would_do_harm() {
         let view = &mut world.views.sites[SOURCE];
         view.machines.iter_mut().for_each(|machine| machine.paused_by = Some("true".into()));
         change(view);
-        let site = world.views.site(Side::Only, world.now + SignedDuration::from_mins(1));
-        (expected, changes(&remedy, site).err().map(Exit::Stopped))
+        let reader = world.views.reader(Side::Only, world.now + SignedDuration::from_mins(1));
+        (expected, changes(&remedy, reader).err().map(Exit::Stopped))
     }));
 }
 
@@ -66,7 +66,7 @@ fn new_certificates_are_not_done_before_a_new_api_server_is_ready() {
         for pod in &mut view.workload(API_SERVER).pods {
             (pod.created, pod.is_ready) = (now.filter(|_| is_new), is_ready);
         }
-        let next = finish(&RenewEtcdCertificates, world.views.site(Side::Only, world.now));
-        assert!(format!("{next:?}").contains(expected), "{next:?}");
+        let request = finish(&RenewEtcdCertificates, world.views.reader(Side::Only, world.now));
+        assert!(format!("{request:?}").contains(expected), "{request:?}");
     }
 }

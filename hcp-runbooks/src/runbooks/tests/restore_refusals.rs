@@ -4,18 +4,18 @@ use hcp_core::jiff::SignedDuration;
 use serde_json::{from_value, json};
 
 use super::process::{Modelled as _, Run, assert_rows};
-use crate::runbooks::data::decision::{Probe, Seen};
+use crate::runbooks::data::decision::{Probe, ReadState};
 use crate::runbooks::data::steps::Direction::{self, Undo};
 use crate::runbooks::data::view::etcd::{Member, MemberStatus};
 use crate::runbooks::data::view::workloads::{API_SERVER, Disk, ETCD, RecoveryJob, Script};
 use crate::runbooks::model::tests::flawed;
 use crate::runbooks::model::world::{SOURCE, World};
 use crate::runbooks::procedures::restore::state::{OldData, RestoreState};
+use crate::runbooks::procedures::restore::table::RestoreStrategy;
 use crate::runbooks::procedures::restore::table::Step::{
     self, AddScript, AllowRepairs, End, ForbidRepairs, Pause, Prepare, RemoveScript, StartEtcd,
     StopEtcd, StopServers, Swap, Unpause,
 };
-use crate::runbooks::procedures::restore::table::Way;
 
 type Restore = Run<RestoreState>;
 type Change = fn(&mut Restore);
@@ -87,7 +87,7 @@ const OBSTACLES: &[(&str, Change)] = &[
         let keys = json!([{ "provider": "aescbc", "name": "key-1" }]);
         run.source().backups[0].encryption_keys = from_value(keys).unwrap();
         let probe = Probe::HasEncryptionKey("key-1".into());
-        run.world.views.probes[SOURCE].push((probe, Seen::Known(false)));
+        run.world.views.probes[SOURCE].push((probe, ReadState::Known(false)));
     }),
     ("claim-deleted no-backup no-replicas", |run| {
         run.source().claims[0].is_deleted = true;
@@ -243,14 +243,15 @@ fn members_that_lose_their_volumes_after_the_swap_get_the_backup_again() {
 
 #[test]
 fn the_data_are_prepared_beside_members_that_crash_on_working_nodes() {
-    for (has_run, expected) in [(true, Way::Prepared), (false, Way::Script)] {
+    for (has_run, expected) in [(true, RestoreStrategy::Prepared), (false, RestoreStrategy::Script)]
+    {
         let mut world = World::new();
         world.add_nodes(SOURCE);
         let etcd = world.views.sites[SOURCE].workload(ETCD);
         etcd.ready = 0;
         etcd.pods.iter_mut().for_each(|pod| (pod.is_ready, pod.has_run) = (false, has_run));
         world.show_data(SOURCE);
-        assert_eq!(Restore::plan(world).unwrap().state.way, expected);
+        assert_eq!(Restore::plan(world).unwrap().state.strategy, expected);
     }
 }
 

@@ -7,7 +7,7 @@ use fastrand::Rng;
 
 use super::bare_metal;
 use super::process::{Modelled, Run};
-use crate::runbooks::data::decision::Next;
+use crate::runbooks::data::decision::EngineRequest;
 use crate::runbooks::data::effect::Effect;
 use crate::runbooks::data::reason::Refusal;
 use crate::runbooks::data::steps::Direction;
@@ -20,7 +20,7 @@ use crate::runbooks::procedures::move_cluster::state::MoveState;
 use crate::runbooks::procedures::move_cluster::table::{Guard, Step, Transfer};
 use crate::runbooks::procedures::recover::state::RecoverState;
 use crate::runbooks::procedures::restore::state::RestoreState;
-use crate::runbooks::procedures::restore::table::{Step as RestoreStep, Way};
+use crate::runbooks::procedures::restore::table::{RestoreStrategy, Step as RestoreStep};
 
 const SCENARIOS: u64 = 10_000;
 
@@ -169,10 +169,13 @@ impl<S: Modelled> Schedule<'_, S> {
                     return run.state.check_end(&run.world);
                 }
                 Err(Exit::Killed) => {}
-                Err(Exit::Stopped(next)) => {
-                    self.log.push(format!("{:?} stops with {next:?}", self.direction));
-                    let refusal =
-                        if let Next::Refuse(refusals) = &next { refusals.first() } else { None };
+                Err(Exit::Stopped(request)) => {
+                    self.log.push(format!("{:?} stops with {request:?}", self.direction));
+                    let refusal = if let EngineRequest::Refuse(refusals) = &request {
+                        refusals.first()
+                    } else {
+                        None
+                    };
                     match refusal {
                         Some(Refusal::WritesDuringUndo) => {}
                         Some(
@@ -314,7 +317,7 @@ fn a_restore_keeps_its_promises_with_faults_at_every_effect() {
 #[test]
 fn a_prepared_restore_keeps_its_promises_with_faults_at_every_effect() {
     let run = planned::<RestoreState>(World::with_exec());
-    assert_eq!(run.state.way, Way::Prepared);
+    assert_eq!(run.state.strategy, RestoreStrategy::Prepared);
     assert_promises(&run, SCENARIOS, None);
 }
 
@@ -373,14 +376,20 @@ fn an_early_undo_starts_the_source_while_the_destination_is_down() {
     run.world.hidden[DESTINATION].outage = u32::MAX;
     let mut run = run.until(Direction::Undo, Step::RemoveDestination);
     assert!(run.source().workloads.serves_api() && !run.source().reconciliation.is_paused);
-    assert!(matches!(run.finish(Direction::Undo), Err(Exit::Stopped(Next::Unreachable(_)))));
+    assert!(matches!(
+        run.finish(Direction::Undo),
+        Err(Exit::Stopped(EngineRequest::Unreachable(_)))
+    ));
 }
 
 #[test]
 fn a_late_undo_does_not_start_the_source_while_the_destination_is_down() {
     let mut run = Run::<MoveState>::at(Step::StartCluster);
     run.world.hidden[DESTINATION].outage = u32::MAX;
-    assert!(matches!(run.finish(Direction::Undo), Err(Exit::Stopped(Next::Unreachable(_)))));
+    assert!(matches!(
+        run.finish(Direction::Undo),
+        Err(Exit::Stopped(EngineRequest::Unreachable(_)))
+    ));
     assert!(!run.source().workloads.wants_api());
 }
 

@@ -6,7 +6,7 @@ use hcp_core::jiff::SignedDuration;
 use serde_json::{from_value, json};
 
 use crate::NextAction;
-use crate::runbooks::data::decision::{Decision, Site, SiteView};
+use crate::runbooks::data::decision::{Decision, SideReader, SiteView};
 use crate::runbooks::data::error::Fault;
 use crate::runbooks::data::location::Side;
 use crate::runbooks::data::reason::{Refusal, Remedy, Risk, Wait};
@@ -17,17 +17,17 @@ use crate::runbooks::data::view::workloads::{
 use crate::runbooks::model::attempt::Exit;
 use crate::runbooks::model::samples::{location, workload};
 use crate::runbooks::model::world::{SOURCE, World};
-use crate::runbooks::rules::fitness::{Needs, health_before_stop};
+use crate::runbooks::rules::fitness::{ReadinessCriteria, health_before_stop};
 use crate::runbooks::rules::workloads::{etcd_can_restart, stop};
 
 /// Returns the id of the reason, or nothing if the rule is met.
 fn verdict(
     change: impl FnOnce(&mut SiteView),
-    rule: impl FnOnce(Site<'_>) -> Decision,
+    rule: impl FnOnce(SideReader<'_>) -> Decision,
 ) -> &'static str {
     let mut world = World::new();
     change(&mut world.views.sites[SOURCE]);
-    rule(world.views.site(Side::Only, world.now))
+    rule(world.views.reader(Side::Only, world.now))
         .err()
         .map_or("", |next| Exit::Stopped(next).reasons()[0].id)
 }
@@ -43,7 +43,7 @@ fn ending_pods_are_counted_until_a_person_needs_their_names() {
             observed_generation: 1,
             ..workload(DEPLOYMENT, "operator", 0)
         }];
-        let next = stop(world.views.site(Side::Only, world.now), ending.iter()).unwrap_err();
+        let next = stop(world.views.reader(Side::Only, world.now), ending.iter()).unwrap_err();
         let said = Exit::Stopped(next).reasons()[0].to_string();
         assert!(said.starts_with(expected), "{said}");
     }
@@ -61,8 +61,12 @@ fn each_fault_of_etcd_stops_the_steps_that_cannot_bear_it() {
         (Health { healthy: 2, ..fine }, ["", "", "members-unhealthy"]),
     ] {
         let found = [(0, false), (1, false), (3, true)].map(|(members, writes)| {
-            let needs = Needs { members, writes, ..Needs::data(7, Remedy::UndoMove) };
-            verdict(|view| view.etcd.health = health, |site| needs.are_met(site))
+            let criteria = ReadinessCriteria {
+                members,
+                writes,
+                ..ReadinessCriteria::data(7, Remedy::UndoMove)
+            };
+            verdict(|view| view.etcd.health = health, |reader| criteria.are_met(reader))
         });
         assert_eq!(found, expected, "{health:?}");
     }
@@ -82,10 +86,11 @@ fn only_a_deployment_that_is_not_essential_may_be_stopped_or_removed() {
                 ready,
                 ..workload(DEPLOYMENT, name, replicas)
             });
-            let needs = Needs { deployments: vec![name], ..Needs::default() };
+            let criteria =
+                ReadinessCriteria { deployments: vec![name], ..ReadinessCriteria::default() };
             verdict(
                 |view| view.workloads.others = Vec::from_iter(found),
-                |site| needs.are_met(site),
+                |reader| criteria.are_met(reader),
             ) == "deployment-down"
         });
         assert_eq!(is_down, expected, "{pods:?}");
@@ -193,7 +198,7 @@ fn etcd_is_probed_unless_no_majority_runs() {
         let etcd = &mut world.views.sites[SOURCE].etcd_set().workload;
         etcd.ready = ready;
         etcd.pods = vec![PodView { is_etcd_stopped: true, ..PodView::default() }; stopped];
-        let health = health_before_stop(world.views.site(Side::Only, world.now)).unwrap();
+        let health = health_before_stop(world.views.reader(Side::Only, world.now)).unwrap();
         assert_eq!(health.revision.is_some(), is_probed, "{ready} ready, {stopped} stopped");
     }
 }

@@ -7,7 +7,7 @@ use serde_json::{from_value, json};
 
 use super::bad_days::Trouble;
 use super::process::{Modelled, Run};
-use crate::runbooks::data::decision::{Probe, Seen, SiteView};
+use crate::runbooks::data::decision::{Probe, ReadState, SiteView};
 use crate::runbooks::data::steps::Direction;
 use crate::runbooks::data::view::addresses::{DnsCache, ExternalDns};
 use crate::runbooks::data::view::object::copy;
@@ -20,7 +20,7 @@ use crate::runbooks::model::world::{DESTINATION, SOURCE, World};
 use crate::runbooks::procedures::move_cluster as moving;
 use crate::runbooks::procedures::move_cluster::state::MoveState;
 use crate::runbooks::procedures::move_cluster::table::{Guard, Step};
-use crate::runbooks::procedures::recover::context::{Look, SilentNodes};
+use crate::runbooks::procedures::recover::context::{DecisionContext, SilentNodes};
 use crate::runbooks::procedures::recover::plan::{NEEDS_HELP, has_no_obstacle};
 use crate::runbooks::procedures::recover::state::RecoverState;
 use crate::runbooks::rules::forecast::warnings;
@@ -81,7 +81,7 @@ fn private(world: &mut World, platform: &str, served: &str) {
 }
 
 fn deny(world: &mut World, probe: Probe) {
-    world.views.probes[DESTINATION].insert(0, (probe, Seen::Known(false)));
+    world.views.probes[DESTINATION].insert(0, (probe, ReadState::Known(false)));
 }
 
 fn add_external_dns(world: &mut World) {
@@ -111,8 +111,13 @@ fn world_with(change: fn(&mut World)) -> World {
 fn recovery(world: World) -> (Vec<&'static str>, Option<Run<RecoverState>>) {
     let (reasons, run) = match Run::<RecoverState>::plan(RecoverState::prepare(world)) {
         Ok(run) => {
-            let look = Look::new(&run.state, SilentNodes::Await, &run.world.views, run.world.now);
-            (warnings(&has_no_obstacle(look).unwrap(), &location()), Some(run))
+            let context = DecisionContext::new(
+                &run.state,
+                SilentNodes::Await,
+                &run.world.views,
+                run.world.now,
+            );
+            (warnings(&has_no_obstacle(context).unwrap(), &location()), Some(run))
         }
         Err(exit) => (exit.reasons(), None),
     };
@@ -125,7 +130,7 @@ fn a_plan_names_each_difference_between_the_sites() {
         let of_move = Run::<MoveState>::plan(world_with(*change)).and_then(
             |Run { mut world, state, options }| {
                 let risks = |views: &_, now| {
-                    moving::plan::risks(moving::context::Look::new(
+                    moving::plan::risks(moving::context::DecisionContext::new(
                         &state,
                         &options.choices,
                         views,

@@ -23,15 +23,15 @@ use crate::runbooks::data::steps::RunState;
 use crate::runbooks::data::view::etcd::Health;
 use crate::runbooks::procedures::move_cluster::phase::{Phase as MovePhase, Route};
 use crate::runbooks::procedures::move_cluster::state::{
-    Backups, Baseline, Copies, MoveState, Stops,
+    Backups, Baseline, Copies, MoveState, StopGenerations,
 };
 use crate::runbooks::procedures::move_cluster::table::{Step as MoveStep, Transfer};
 use crate::runbooks::procedures::recover::state::RecoverState;
 use crate::runbooks::procedures::recover::table::Step as RecoverStep;
 use crate::runbooks::procedures::restore::state::{
-    OldData, Phase as RestorePhase, Reached, RestoreState, Workers,
+    OldData, Phase as RestorePhase, RestoreState, UndoScope, Workers,
 };
-use crate::runbooks::procedures::restore::table::{Step as RestoreStep, Way as RestoreWay};
+use crate::runbooks::procedures::restore::table::{RestoreStrategy, Step as RestoreStep};
 
 const FORMAT_10: u32 = 10;
 /// The format of a run that sends its data before the stop. An older version would misjudge where they are.
@@ -125,7 +125,7 @@ pub(crate) struct Move {
     has_machines: bool,
     machines: Vec<String>,
     turned_at: MoveStep,
-    way: Way,
+    way: StoredRoute,
     is_replaced: bool,
     is_given_up: bool,
     infra_id: Option<String>,
@@ -154,7 +154,7 @@ pub(crate) struct Move {
 }
 
 #[derive(Serialize, Deserialize)]
-enum Way {
+enum StoredRoute {
     Early,
     Own,
     Refill,
@@ -231,7 +231,7 @@ impl Stored for MoveState {
             before,
             copies,
             backups,
-            stops,
+            stop_generations,
             destination_is_given_up,
             unpaused,
             transfer,
@@ -240,10 +240,16 @@ impl Stored for MoveState {
             network_left,
         } = self.clone();
         let (way, turned_at) = match phase {
-            MovePhase::Forward(_) => (Way::Early, MoveStep::Pause),
-            MovePhase::Undo { route: Route::Early, turned_at, .. } => (Way::Early, turned_at),
-            MovePhase::Undo { route: Route::OwnData, turned_at, .. } => (Way::Own, turned_at),
-            MovePhase::Undo { route: Route::Refill, turned_at, .. } => (Way::Refill, turned_at),
+            MovePhase::Forward(_) => (StoredRoute::Early, MoveStep::Pause),
+            MovePhase::Undo { route: Route::Early, turned_at, .. } => {
+                (StoredRoute::Early, turned_at)
+            }
+            MovePhase::Undo { route: Route::OwnData, turned_at, .. } => {
+                (StoredRoute::Own, turned_at)
+            }
+            MovePhase::Undo { route: Route::Refill, turned_at, .. } => {
+                (StoredRoute::Refill, turned_at)
+            }
         };
         Move {
             uid,
@@ -257,8 +263,8 @@ impl Stored for MoveState {
             moved: backups.moved.map(Arc::unwrap_or_clone),
             returned: backups.returned.map(Arc::unwrap_or_clone),
             refills: backups.refills,
-            generation: stops.source,
-            generation_back: stops.destination,
+            generation: stop_generations.source,
+            generation_back: stop_generations.destination,
             hands_off: before.hands_off,
             has_machines: copies.machines.is_some(),
             machines: copies.machines.unwrap_or_default(),
@@ -284,9 +290,9 @@ impl Stored for MoveState {
 
     fn from_record(run: String, undo: bool, step: MoveStep, work: Move) -> Self {
         let route = match work.way {
-            Way::Early => Route::Early,
-            Way::Own => Route::OwnData,
-            Way::Refill => Route::Refill,
+            StoredRoute::Early => Route::Early,
+            StoredRoute::Own => Route::OwnData,
+            StoredRoute::Refill => Route::Refill,
         };
         let phase = if undo {
             MovePhase::Undo { route, step, turned_at: work.turned_at }
@@ -335,7 +341,10 @@ impl Stored for MoveState {
                 refills: work.refills,
                 source_is_replaced: work.is_replaced,
             },
-            stops: Stops { source: work.generation, destination: work.generation_back },
+            stop_generations: StopGenerations {
+                source: work.generation,
+                destination: work.generation_back,
+            },
             destination_is_given_up: work.is_given_up,
             unpaused: work.unpaused,
             transfer: if work.sends_tail { Transfer::BaseAndTail } else { Transfer::Whole },
@@ -353,7 +362,7 @@ impl Stored for RestoreState {
         let sets = [&self.absent, &self.workers.newer, &self.workers.orphaned];
         if self.fold.is_some() || sets.iter().any(|set| !set.is_empty()) {
             FORMAT_12
-        } else if self.way == RestoreWay::Script {
+        } else if self.strategy == RestoreStrategy::Script {
             FORMAT_10
         } else {
             FORMAT_11
@@ -374,7 +383,7 @@ impl Stored for RestoreState {
             old,
             api_generation,
             attempts,
-            way,
+            strategy,
             detour,
             downtime,
             fold,
@@ -383,9 +392,9 @@ impl Stored for RestoreState {
         } = self.clone();
         let (is_untouched, has_stopped) = match phase {
             RestorePhase::Forward(_) => (false, false),
-            RestorePhase::Undo { reached: Reached::Servers, .. } => (true, false),
-            RestorePhase::Undo { reached: Reached::Etcd, .. } => (true, true),
-            RestorePhase::Undo { reached: Reached::Data, .. } => (false, true),
+            RestorePhase::Undo { undo_scope: UndoScope::Servers, .. } => (true, false),
+            RestorePhase::Undo { undo_scope: UndoScope::Etcd, .. } => (true, true),
+            RestorePhase::Undo { undo_scope: UndoScope::Data, .. } => (false, true),
         };
         Restore {
             uid,
@@ -408,7 +417,7 @@ impl Stored for RestoreState {
             generation: api_generation,
             attempts,
             history: old.history,
-            is_prepared: way == RestoreWay::Prepared,
+            is_prepared: strategy == RestoreStrategy::Prepared,
             detour,
             down_since: downtime.since,
             outage_seconds: downtime.longest,
@@ -421,10 +430,10 @@ impl Stored for RestoreState {
     }
 
     fn from_record(run: String, undo: bool, step: RestoreStep, work: Restore) -> Self {
-        let reached = match (work.is_untouched, work.has_stopped) {
-            (true, false) => Reached::Servers,
-            (true, true) => Reached::Etcd,
-            (false, _) => Reached::Data,
+        let undo_scope = match (work.is_untouched, work.has_stopped) {
+            (true, false) => UndoScope::Servers,
+            (true, true) => UndoScope::Etcd,
+            (false, _) => UndoScope::Data,
         };
         let Restore {
             uid,
@@ -447,11 +456,15 @@ impl Stored for RestoreState {
             run,
             uid,
             phase: if undo {
-                RestorePhase::Undo { reached, step }
+                RestorePhase::Undo { undo_scope, step }
             } else {
                 RestorePhase::Forward(step)
             },
-            way: if work.is_prepared { RestoreWay::Prepared } else { RestoreWay::Script },
+            strategy: if work.is_prepared {
+                RestoreStrategy::Prepared
+            } else {
+                RestoreStrategy::Script
+            },
             detour: work.detour,
             downtime: Downtime { since: work.down_since, longest: work.outage_seconds },
             backup: Arc::new(work.backup),

@@ -38,8 +38,8 @@ pub(crate) const STEPS: &[Row<Step, ()>] = &[
 
 pub(crate) const fn sides(views: &Views, now: Timestamp) -> Sides<'_> {
     Sides {
-        source: views.site(Side::Source, now),
-        destination: views.site(Side::Destination, now),
+        source: views.reader(Side::Source, now),
+        destination: views.reader(Side::Destination, now),
         run: RUN,
         is_undo: false,
     }

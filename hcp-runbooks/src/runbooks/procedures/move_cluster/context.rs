@@ -1,4 +1,4 @@
-//! [`Look`]: the input of every decision of a move.
+//! [`DecisionContext`]: the input of every decision of a move.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use hcp_core::jiff::Timestamp;
 
 use super::state::MoveState;
 use super::table::Step;
-use crate::runbooks::data::decision::{Decision, Site, Views};
+use crate::runbooks::data::decision::{Decision, SideReader, Views};
 use crate::runbooks::data::location::Side;
 use crate::runbooks::data::options::MoveChoices;
 use crate::runbooks::data::reason::Remedy;
@@ -26,14 +26,14 @@ pub(crate) fn wanted_nodes<'a>(
 
 /// The state, the views of both sides and the time.
 #[derive(Clone, Copy)]
-pub(crate) struct Look<'a> {
+pub(crate) struct DecisionContext<'a> {
     pub(crate) state: &'a MoveState,
     pub(crate) choices: &'a MoveChoices,
-    pub(crate) source: Site<'a>,
-    pub(crate) destination: Site<'a>,
+    pub(crate) source: SideReader<'a>,
+    pub(crate) destination: SideReader<'a>,
 }
 
-impl<'a> Look<'a> {
+impl<'a> DecisionContext<'a> {
     pub(crate) const fn new(
         state: &'a MoveState,
         choices: &'a MoveChoices,
@@ -43,8 +43,8 @@ impl<'a> Look<'a> {
         Self {
             state,
             choices,
-            source: views.site(Side::Source, now),
-            destination: views.site(Side::Destination, now),
+            source: views.reader(Side::Source, now),
+            destination: views.reader(Side::Destination, now),
         }
     }
 
@@ -62,12 +62,12 @@ impl<'a> Look<'a> {
     }
 
     /// Returns the side that keeps the cluster.
-    pub(super) fn staying(self) -> Site<'a> {
+    pub(super) fn staying(self) -> SideReader<'a> {
         self.sides().staying()
     }
 
     /// Returns the side that the cluster leaves.
-    pub(super) fn leaving(self) -> Site<'a> {
+    pub(super) fn leaving(self) -> SideReader<'a> {
         self.sides().leaving()
     }
 
@@ -81,8 +81,8 @@ impl<'a> Look<'a> {
     }
 
     /// Returns `true` if this run has begun to remove a side.
-    pub(super) fn is_being_removed(self, site: Site<'_>) -> Decision<bool> {
-        Ok(site
+    pub(super) fn is_being_removed(self, reader: SideReader<'_>) -> Decision<bool> {
+        Ok(reader
             .namespace()?
             .as_ref()
             .is_some_and(|namespace| namespace.removed_by.as_deref() == Some(self.run())))

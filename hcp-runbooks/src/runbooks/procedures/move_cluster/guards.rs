@@ -1,8 +1,8 @@
 //! The conditions of the steps. `table.rs` says which step has which.
 
+pub(super) mod criteria;
 pub(super) mod expected;
 pub(super) mod holds;
-pub(super) mod needs;
 pub(super) mod nodes;
 pub(super) mod ownership;
 pub(super) mod signers;

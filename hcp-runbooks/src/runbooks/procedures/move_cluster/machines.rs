@@ -1,7 +1,7 @@
 //! Hands the machines from one side to the other, so that none is created, deleted or forgotten.
 
-use super::context::Look;
-use crate::runbooks::data::decision::{Decision, Site, refuse, refuse_each};
+use super::context::DecisionContext;
+use crate::runbooks::data::decision::{Decision, SideReader, refuse, refuse_each};
 use crate::runbooks::data::effect::joined;
 use crate::runbooks::data::reason::Refusal;
 use crate::runbooks::data::steps::RunState as _;
@@ -11,25 +11,25 @@ use crate::runbooks::rules::machines::set_pause;
 
 /// Returns the health checks. They delete machines whose nodes they do not see, so they must be
 /// paused until DNS leads the nodes to their side.
-pub(super) fn health_checks(site: Site<'_>) -> Decision<impl Iterator<Item = &CapiObject>> {
-    Ok(site.machines()?.iter().filter(|object| object.is_health_check()))
+pub(super) fn health_checks(reader: SideReader<'_>) -> Decision<impl Iterator<Item = &CapiObject>> {
+    Ok(reader.machines()?.iter().filter(|object| object.is_health_check()))
 }
 
 /// Pauses all copies and refuses if the destination has created, changed or deleted one. The source
 /// may have lost originals since they were copied.
-pub(super) fn copies_are_unchanged(look: Look<'_>) -> Decision {
-    let copies = look.destination.machines()?;
-    let changed = look
+pub(super) fn copies_are_unchanged(context: DecisionContext<'_>) -> Decision {
+    let copies = context.destination.machines()?;
+    let changed = context
         .source
         .machines()?
         .iter()
         .filter(|original| differs(original, original.counterpart(copies)));
-    let created = copies.iter().filter(|copy| copy.is_machine() && !copy.is_of(look.run()));
+    let created = copies.iter().filter(|copy| copy.is_machine() && !copy.is_of(context.run()));
     let machines: Vec<_> = changed.chain(created).map(CapiObject::id).collect();
     if machines.is_empty() {
         return Ok(());
     }
-    set_pause(look.destination, copies, Some(COPY_PAUSE))?;
+    set_pause(context.destination, copies, Some(COPY_PAUSE))?;
     refuse(Refusal::MachinesDiffer { machines: joined(machines) })
 }
 
@@ -47,15 +47,15 @@ fn differs(original: &CapiObject, copy: Option<&CapiObject>) -> bool {
 
 /// Refuses to remove a side that alone knows a machine, because nobody would ever end its instance.
 /// Terminating machines count, too: their controllers are stopped.
-pub(super) fn none_is_left_behind(look: Look<'_>) -> Decision {
-    let leaving = look.leaving();
-    let staying = look.staying().machines()?;
+pub(super) fn none_is_left_behind(context: DecisionContext<'_>) -> Decision {
+    let leaving = context.leaving();
+    let staying = context.staying().machines()?;
     // The side that stays may have deleted its object of a machine that both have had.
     let was_shared = |machine: &CapiObject| {
-        if look.state.is_undo() {
-            machine.is_of(look.run())
+        if context.state.is_undo() {
+            machine.is_of(context.run())
         } else {
-            look.state.copies.machines.iter().flatten().any(|name| *name == machine.id().name)
+            context.state.copies.machines.iter().flatten().any(|name| *name == machine.id().name)
         }
     };
     let unknown = leaving.machines()?.iter().filter(|object| {

@@ -4,17 +4,17 @@
 
 use hcp_core::{OtherCluster, ShellCommand};
 
-use super::context::Look;
-use crate::runbooks::data::decision::{Decision, Next, wait};
+use super::context::DecisionContext;
+use crate::runbooks::data::decision::{Decision, EngineRequest, wait};
 use crate::runbooks::data::effect::Effect;
 use crate::runbooks::data::reason::Wait;
 use crate::runbooks::data::view::network::OVN_NAMESPACE;
 
 /// Returns the work that is left for a person, if this process cannot reach the hosted API.
-pub(crate) fn restart(look: Look<'_>) -> Decision<Option<String>> {
-    match replace_pods(look) {
+pub(crate) fn restart(context: DecisionContext<'_>) -> Decision<Option<String>> {
+    match replace_pods(context) {
         Ok(()) => Ok(None),
-        Err(Next::Unreachable(failure)) => {
+        Err(EngineRequest::Unreachable(failure)) => {
             let restart = ShellCommand::new("oc delete pod").flag("-n", OVN_NAMESPACE).arg("--all");
             Ok(Some(format!(
                 "the OVN pods may not have been restarted ({}); in the hosted cluster, run:\n    {}",
@@ -26,12 +26,12 @@ pub(crate) fn restart(look: Look<'_>) -> Decision<Option<String>> {
     }
 }
 
-fn replace_pods(look: Look<'_>) -> Decision {
-    let destination = look.destination;
+fn replace_pods(context: DecisionContext<'_>) -> Decision {
+    let destination = context.destination;
     let Some(cluster) = destination.cluster()?.filter(|cluster| cluster.uses_ovn) else {
         return Ok(());
     };
-    if look.choices.skip_network_restart {
+    if context.choices.skip_network_restart {
         return Ok(());
     }
     let network = destination.network()?;

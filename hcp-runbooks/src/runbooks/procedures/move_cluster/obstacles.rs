@@ -1,58 +1,62 @@
 //! Finds all obstacles to a move.
 
-use super::context::Look;
+use super::context::DecisionContext;
 use super::guards::ownership;
-use crate::runbooks::data::decision::{Decision, Site, all_of, refuse, refuse_each, wait};
+use crate::runbooks::data::decision::{Decision, SideReader, all_of, refuse, refuse_each, wait};
 use crate::runbooks::data::reason::{Refusal, Wait};
 use crate::runbooks::data::view::object::Object;
 use crate::runbooks::data::view::platform::NodeHome;
 use crate::runbooks::data::view::roots::Cluster;
-use crate::runbooks::rules::forecast::{Forecast, Stops, allows_stop, compare_sites};
+use crate::runbooks::rules::forecast::{Forecast, StopScope, allows_stop, compare_sites};
 use crate::runbooks::rules::machines::rolling_pools;
 use crate::runbooks::rules::{
     addresses, configuration, contents, destination, fitness, hosts, owners, removal, workloads,
 };
 
 /// Refuses with every obstacle to the start of a move.
-pub(super) fn none(look: Look<'_>) -> Decision {
+pub(super) fn none(context: DecisionContext<'_>) -> Decision {
     // This one comes alone, because the remedies of the others could start a second control plane.
-    no_lost_run(look)?;
+    no_lost_run(context)?;
     all_of([
-        can_start_again(look),
-        none_is_paused(look),
-        look.source.machines().and_then(|machines| {
-            destination::kinds_are_usable(look.sides(), machines, &[look.source, look.destination])
+        can_start_again(context),
+        none_is_paused(context),
+        context.source.machines().and_then(|machines| {
+            destination::kinds_are_usable(
+                context.sides(),
+                machines,
+                &[context.source, context.destination],
+            )
         }),
-        destination_is_free(look),
-        configuration::names_are_free(look.sides()),
-        etcd_can_move(look),
-        contents::keys_exist(look.source, original(look)?),
+        destination_is_free(context),
+        configuration::names_are_free(context.sides()),
+        etcd_can_move(context),
+        contents::keys_exist(context.source, original(context)?),
     ])
 }
 
 /// Refuses if the control plane might not start again on the destination.
-pub(super) fn can_start_again(look: Look<'_>) -> Decision {
-    let Look { source, destination, .. } = look;
-    let cluster = original(look)?;
+pub(super) fn can_start_again(context: DecisionContext<'_>) -> Decision {
+    let DecisionContext { source, destination, .. } = context;
+    let cluster = original(context)?;
     all_of([
         refuse_each(of_cluster(cluster)),
-        destination::supports(look.sides(), cluster),
+        destination::supports(context.sides(), cluster),
         is_unblocked(source),
         // Step 11 needs the Route API of the source, and the new control plane needs its own.
         addresses::is_published(source).map(drop),
         addresses::is_published(destination).map(drop),
         destination::operator_is_up(destination),
-        allows_stop(source, Stops::ControlPlane),
+        allows_stop(source, StopScope::ControlPlane),
         owners::have_let_go(source),
-        compare_sites(look.sides(), Stops::ControlPlane).and_then(Forecast::verdict),
+        compare_sites(context.sides(), StopScope::ControlPlane).and_then(Forecast::verdict),
         workloads::etcd_can_restart(source),
         source.workloads().and_then(|found| workloads::none_rolls_out(source, found.deployments())),
         ownership::hosts_only(source, Some(&cluster.id().uid)),
         machines_are_settled(source),
-        hosts::have_namespace(look.sides()),
-        hosts::can_move(look.sides()),
-        addresses::ports_are_free(look.sides()),
-        address_obstacle(look)
+        hosts::have_namespace(context.sides()),
+        hosts::can_move(context.sides()),
+        addresses::ports_are_free(context.sides()),
+        address_obstacle(context)
             .and_then(|found| refuse_each(found.map(|cause| Refusal::AddressesStay { cause }))),
         // `of_cluster` refuses KubeVirt on the source, and says more.
         match cluster.node_home {
@@ -63,30 +67,30 @@ pub(super) fn can_start_again(look: Look<'_>) -> Decision {
 }
 
 /// Waits before the source's routes go, while their names would go with them for good.
-pub(super) fn addresses_still_follow(look: Look<'_>) -> Decision {
-    address_obstacle(look)?.map_or(Ok(()), |cause| wait(Wait::AddressesCannotFollow { cause }))
+pub(super) fn addresses_still_follow(context: DecisionContext<'_>) -> Decision {
+    address_obstacle(context)?.map_or(Ok(()), |cause| wait(Wait::AddressesCannotFollow { cause }))
 }
 
-fn address_obstacle(look: Look<'_>) -> Decision<Option<String>> {
-    match look.source.cluster()? {
-        Some(cluster) if !look.choices.addresses_by_hand => {
-            addresses::obstacle(look.sides(), cluster)
+fn address_obstacle(context: DecisionContext<'_>) -> Decision<Option<String>> {
+    match context.source.cluster()? {
+        Some(cluster) if !context.choices.addresses_by_hand => {
+            addresses::obstacle(context.sides(), cluster)
         }
         _ => Ok(None),
     }
 }
 
 /// Returns the cluster on the source.
-pub(super) fn original(look: Look<'_>) -> Decision<&Cluster> {
-    match look.source.cluster()? {
+pub(super) fn original(context: DecisionContext<'_>) -> Decision<&Cluster> {
+    match context.source.cluster()? {
         Some(cluster) => Ok(cluster),
-        None if look.destination.cluster()?.is_some() => refuse(Refusal::OnlyOnDestination),
+        None if context.destination.cluster()?.is_some() => refuse(Refusal::OnlyOnDestination),
         None => refuse(Refusal::NoSuchCluster),
     }
 }
 
 /// Refuses if a condition keeps the operator from starting the control plane, here or elsewhere.
-pub(super) fn is_unblocked(source: Site<'_>) -> Decision {
+pub(super) fn is_unblocked(source: SideReader<'_>) -> Decision {
     refuse_each(
         source
             .reconciliation()?
@@ -97,9 +101,9 @@ pub(super) fn is_unblocked(source: Site<'_>) -> Decision {
 }
 
 /// Refuses if the cluster shows signs of a run without a journal.
-fn no_lost_run(look: Look<'_>) -> Decision {
-    let original = original(look)?;
-    if look
+fn no_lost_run(context: DecisionContext<'_>) -> Decision {
+    let original = original(context)?;
+    if context
         .destination
         .cluster()?
         .is_some_and(|found| found.infra_id.is_some() && found.infra_id == original.infra_id)
@@ -107,8 +111,8 @@ fn no_lost_run(look: Look<'_>) -> Decision {
         return refuse(Refusal::OnBothSides);
     }
     let has_other_run =
-        original.root.run_pause.as_ref().is_some_and(|pause| pause.run != look.run());
-    if has_other_run && original.root.is_paused_by_other(look.run(), look.source.now) {
+        original.root.run_pause.as_ref().is_some_and(|pause| pause.run != context.run());
+    if has_other_run && original.root.is_paused_by_other(context.run(), context.source.now) {
         return refuse(Refusal::PausedByLostRun);
     }
     Ok(())
@@ -138,7 +142,7 @@ fn of_cluster(cluster: &Cluster) -> Vec<Refusal> {
 }
 
 /// Refuses while machines come or go. The destination would create or delete other ones instead.
-fn machines_are_settled(source: Site<'_>) -> Decision {
+fn machines_are_settled(source: SideReader<'_>) -> Decision {
     let roots = source.roots()?;
     let machines = source.machines()?;
     let rolling = rolling_pools(&roots.pools, machines)
@@ -154,31 +158,31 @@ fn machines_are_settled(source: Site<'_>) -> Decision {
     )
 }
 
-fn none_is_paused(look: Look<'_>) -> Decision {
-    let paused = look
+fn none_is_paused(context: DecisionContext<'_>) -> Decision {
+    let paused = context
         .source
         .roots()?
         .all()
-        .filter(|root| root.is_paused_by_other(look.run(), look.source.now));
+        .filter(|root| root.is_paused_by_other(context.run(), context.source.now));
     refuse_each(paused.map(|root| Refusal::AlreadyPaused { object: root.id().to_string() }))
 }
 
 /// Checks that the destination knows each kind that moves, and that both sides allow the run.
-fn destination_is_free(look: Look<'_>) -> Decision {
-    let namespace = look.destination.namespace()?.as_ref();
+fn destination_is_free(context: DecisionContext<'_>) -> Decision {
+    let namespace = context.destination.namespace()?.as_ref();
     all_of([
-        destination::root_names_are_free(look.sides()),
+        destination::root_names_are_free(context.sides()),
         refuse_each(namespace.map(|_| Refusal::NamespaceTaken)),
     ])
 }
 
-fn etcd_can_move(look: Look<'_>) -> Decision {
-    if look.source.workloads()?.etcd_workload().is_none_or(|etcd| etcd.replicas == 0) {
+fn etcd_can_move(context: DecisionContext<'_>) -> Decision {
+    if context.source.workloads()?.etcd_workload().is_none_or(|etcd| etcd.replicas == 0) {
         return refuse(Refusal::NoMembers);
     }
     all_of([
-        destination::has_storage_classes(look.sides()),
-        fitness::members_are_reachable(look.source),
+        destination::has_storage_classes(context.sides()),
+        fitness::members_are_reachable(context.source),
     ])
 }
 

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use hcp_core::jiff::{SignedDuration, Timestamp};
 
-use super::context::Look;
+use super::context::DecisionContext;
 use super::state::{Event, MoveState};
 use super::table::{Step, Transfer};
-use crate::runbooks::data::decision::{Decision, Next, if_answered, refuse};
+use crate::runbooks::data::decision::{Decision, EngineRequest, if_answered, refuse};
 use crate::runbooks::data::error::Fault;
 use crate::runbooks::data::location::Location;
 use crate::runbooks::data::options::MoveChoices;
@@ -22,31 +22,31 @@ const UNWATCHED_SECONDS: i64 = 120;
 const SILENT_SECONDS: i64 = 25;
 
 /// Returns the expected outage of a move that has not stopped the API yet.
-pub(crate) fn estimate(look: Look<'_>) -> Decision<Option<Estimate>> {
-    let state = look.state;
+pub(crate) fn estimate(context: DecisionContext<'_>) -> Decision<Option<Estimate>> {
+    let state = context.state;
     if state.is_undo() || state.transfer == Transfer::Whole || state.phase.has_reached(Step::BackUp)
     {
         return Ok(None);
     }
-    let members = if_answered(look.source.etcd())?.into_iter().flat_map(|etcd| &etcd.members);
+    let members = if_answered(context.source.etcd())?.into_iter().flat_map(|etcd| &etcd.members);
     let size = members.filter_map(|member| Some(member.status.as_ref().ok()?.db_size)).max();
-    let starts = Starts::of(look.source.workloads()?);
-    let has_balancers = !look.source.load_balancers()?.is_empty();
+    let starts = Starts::of(context.source.workloads()?);
+    let has_balancers = !context.source.load_balancers()?.is_empty();
     Ok(size.map(|size| starts.moving(size).with_load_balancers(has_balancers)))
 }
 
 /// Returns the time at which the first node has reached the side that stays. `None` if this process
 /// has resumed the run much later, and found the nodes there.
-pub(super) fn reached(look: Look<'_>) -> Decision<Option<Timestamp>> {
-    let (site, downtime) = (look.staying(), look.state.downtime);
-    let (Some(stop), Some(listening)) = (downtime.since, *site.listening_since()?) else {
+pub(super) fn reached(context: DecisionContext<'_>) -> Decision<Option<Timestamp>> {
+    let (reader, downtime) = (context.staying(), context.state.downtime);
+    let (Some(stop), Some(listening)) = (downtime.since, *reader.listening_since()?) else {
         return Ok(None);
     };
     let ready = downtime.longest.unwrap_or(0).cast_signed();
     let was_watched = listening.duration_since(stop).as_secs() - ready < UNWATCHED_SECONDS;
     let follows_silence =
         |heard: Timestamp| heard.duration_since(listening).as_secs() > SILENT_SECONDS;
-    Ok(site.first_heartbeat()?.filter(|heard| was_watched || follows_silence(*heard)))
+    Ok(reader.first_heartbeat()?.filter(|heard| was_watched || follows_silence(*heard)))
 }
 
 /// Returns the end of the caller's patience, while the API is down and the destination has not served.
@@ -61,13 +61,13 @@ fn deadline(state: &MoveState, choices: &MoveChoices) -> Option<Timestamp> {
 }
 
 /// Turns a wait into a refusal when the time is over. A step that can end still does.
-pub(super) fn limit(look: Look<'_>, decision: Decision<Event>) -> Decision<Event> {
-    if deadline(look.state, look.choices).is_none_or(|end| look.source.now < end) {
+pub(super) fn limit(context: DecisionContext<'_>, decision: Decision<Event>) -> Decision<Event> {
+    if deadline(context.state, context.choices).is_none_or(|end| context.source.now < end) {
         return decision;
     }
     let cause = match decision {
-        Err(Next::Wait(wait)) => wait.describe(look.source.location()).problem,
-        Err(Next::Unreachable(failure)) => failure.text,
+        Err(EngineRequest::Wait(wait)) => wait.describe(context.source.location()).problem,
+        Err(EngineRequest::Unreachable(failure)) => failure.text,
         other => return other,
     };
     refuse(Refusal::OutageTooLong { cause })

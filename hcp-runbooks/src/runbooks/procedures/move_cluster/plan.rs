@@ -2,18 +2,20 @@
 
 use hcp_core::jiff::Timestamp;
 
-use super::context::Look;
+use super::context::DecisionContext;
 use super::guards::signers;
 use super::obstacles;
 use super::state::{Baseline, MoveState};
 use super::table::Step;
-use crate::runbooks::data::decision::{Decision, Next, Site, Views, if_answered, refuse};
+use crate::runbooks::data::decision::{
+    Decision, EngineRequest, SideReader, Views, if_answered, refuse,
+};
 use crate::runbooks::data::location::Side;
 use crate::runbooks::data::options::MoveChoices;
 use crate::runbooks::data::reason::{Refusal, Risk};
 use crate::runbooks::data::steps::RunState as _;
 use crate::runbooks::data::view::object::Object as _;
-use crate::runbooks::rules::forecast::{Stops, compare_sites, forecast};
+use crate::runbooks::rules::forecast::{StopScope, compare_sites, forecast};
 use crate::runbooks::rules::notice::{self, Notice};
 use crate::runbooks::rules::{addresses, configuration, pause};
 
@@ -25,8 +27,8 @@ pub(crate) fn plan(
     views: &Views,
     now: Timestamp,
 ) -> Decision<Option<MoveState>> {
-    let source = views.site(Side::Source, now);
-    let destination = views.site(Side::Destination, now);
+    let source = views.reader(Side::Source, now);
+    let destination = views.reader(Side::Destination, now);
     let from = source.identity()?;
     let to = match begun {
         // An undo must not depend on the destination. Each step looks at its identity again.
@@ -57,13 +59,13 @@ pub(crate) fn plan(
     }
     match survey(begun, choices, views, now) {
         // `run` stops for the same reason, but `undo` can unpause the cluster.
-        Err(Next::Refuse(_) | Next::Unreachable(_)) => Ok(Some(begun.clone())),
+        Err(EngineRequest::Refuse(_) | EngineRequest::Unreachable(_)) => Ok(Some(begun.clone())),
         surveyed => surveyed.map(Some),
     }
 }
 
 /// Returns `true` if a move has brought the cluster to the destination, and has released it there.
-fn has_finished(source: Site<'_>, destination: Site<'_>) -> Decision<bool> {
+fn has_finished(source: SideReader<'_>, destination: SideReader<'_>) -> Decision<bool> {
     if source.cluster()?.is_some() {
         return Ok(false);
     }
@@ -80,15 +82,15 @@ fn survey(
     views: &Views,
     now: Timestamp,
 ) -> Decision<MoveState> {
-    let look = Look::new(earlier, choices, views, now);
-    obstacles::none(look)?;
-    let uid = obstacles::original(look)?.id().uid.clone();
-    Ok(MoveState { uid, before: baseline(look)?, ..earlier.clone() })
+    let context = DecisionContext::new(earlier, choices, views, now);
+    obstacles::none(context)?;
+    let uid = obstacles::original(context)?.id().uid.clone();
+    Ok(MoveState { uid, before: baseline(context)?, ..earlier.clone() })
 }
 
 /// Returns what a person must know before the API stops. Later, a plan must not wait for them.
-pub(crate) fn notices(look: Look<'_>) -> Decision<Vec<Notice>> {
-    let Look { state, source, .. } = look;
+pub(crate) fn notices(context: DecisionContext<'_>) -> Decision<Vec<Notice>> {
+    let DecisionContext { state, source, .. } = context;
     let is_late = state.is_undo() || state.phase.has_reached(Step::StopSource);
     let Some(cluster) = source.cluster()?.filter(|_| !is_late) else { return Ok(Vec::new()) };
     let mut notices = notice::of_copy(source, cluster)?;
@@ -102,18 +104,18 @@ pub(crate) fn notices(look: Look<'_>) -> Decision<Vec<Notice>> {
 }
 
 /// Returns the risks of the stop, unless it has begun.
-pub(crate) fn risks(look: Look<'_>) -> Decision<Vec<Risk>> {
-    if look.state.is_undo() || look.state.phase.has_reached(Step::StopSource) {
+pub(crate) fn risks(context: DecisionContext<'_>) -> Decision<Vec<Risk>> {
+    if context.state.is_undo() || context.state.phase.has_reached(Step::StopSource) {
         return Ok(Vec::new());
     }
-    let of_stop = forecast(look.source, Stops::ControlPlane, None)?.risks;
-    Ok([of_stop, compare_sites(look.sides(), Stops::ControlPlane)?.risks].concat())
+    let of_stop = forecast(context.source, StopScope::ControlPlane, None)?.risks;
+    Ok([of_stop, compare_sites(context.sides(), StopScope::ControlPlane)?.risks].concat())
 }
 
 /// Returns the cluster as it is now.
-pub(super) fn baseline(look: Look<'_>) -> Decision<Baseline> {
-    let source = look.source;
-    let cluster = obstacles::original(look)?;
+pub(super) fn baseline(context: DecisionContext<'_>) -> Decision<Baseline> {
+    let source = context.source;
+    let cluster = obstacles::original(context)?;
     let workloads = source.workloads()?;
     let replicas = workloads.others.iter().chain(workloads.etcd_workload());
     let mut baseline = Baseline {
@@ -127,10 +129,10 @@ pub(super) fn baseline(look: Look<'_>) -> Decision<Baseline> {
             .collect(),
         hands_off: source.repairs()?.hands_off.clone(),
         infra_id: cluster.infra_id.clone(),
-        ..look.state.before.clone()
+        ..context.state.before.clone()
     };
     // A paused cluster does not follow its spec, so the values from before the pause stay.
-    if cluster.root.pause_of(look.run()).is_none() {
+    if cluster.root.pause_of(context.run()).is_none() {
         baseline.releases = Some(cluster.releases.clone());
         baseline.encryption = cluster.encryption.clone();
         baseline.keys.clear();
@@ -143,10 +145,10 @@ pub(super) fn baseline(look: Look<'_>) -> Decision<Baseline> {
 
 /// Checks the plan again in step 1. The release and the keys must be those in the journal, because
 /// the process may die when the cluster is paused.
-pub(super) fn holds(look: Look<'_>) -> Decision {
-    obstacles::none(look)?;
-    let now = baseline(look)?;
-    let planned = &look.state.before;
+pub(super) fn holds(context: DecisionContext<'_>) -> Decision {
+    obstacles::none(context)?;
+    let now = baseline(context)?;
+    let planned = &context.state.before;
     if now.releases != planned.releases
         || now.encryption != planned.encryption
         || now.keys != planned.keys
@@ -157,18 +159,18 @@ pub(super) fn holds(look: Look<'_>) -> Decision {
 }
 
 /// Checks the cluster just before its stop. The move may have stood still for days.
-pub(super) fn is_still_movable(look: Look<'_>) -> Decision {
-    if !look.source.workloads()?.wants_api() {
+pub(super) fn is_still_movable(context: DecisionContext<'_>) -> Decision {
+    if !context.source.workloads()?.wants_api() {
         return Ok(());
     }
-    obstacles::can_start_again(look).map_err(|next| match next {
-        Next::Refuse(obstacles) => {
-            Next::Refuse([vec![Refusal::NoLongerMovable], obstacles].concat())
+    obstacles::can_start_again(context).map_err(|request| match request {
+        EngineRequest::Refuse(obstacles) => {
+            EngineRequest::Refuse([vec![Refusal::NoLongerMovable], obstacles].concat())
         }
         other => other,
     })?;
     // Step 9 would find these only when the API is down.
-    signers::can_be_copied(look)?;
-    configuration::none_is_overwritten(look.sides())?;
-    pause::has_held(look.source, look.run())
+    signers::can_be_copied(context)?;
+    configuration::none_is_overwritten(context.sides())?;
+    pause::has_held(context.source, context.run())
 }

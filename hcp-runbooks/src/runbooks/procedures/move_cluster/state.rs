@@ -14,7 +14,7 @@ use crate::runbooks::data::effect::{Handover, ScriptArguments};
 use crate::runbooks::data::outage::Downtime;
 use crate::runbooks::data::steps::{RunState, number};
 use crate::runbooks::data::view::workloads::ETCD;
-use crate::runbooks::rules::refill::Refill;
+use crate::runbooks::rules::member_restore::MemberRestore;
 
 pub(crate) type Hashes = BTreeMap<String, Sha256Digest>;
 
@@ -29,7 +29,7 @@ pub(crate) struct MoveState {
     pub(crate) before: Baseline,
     pub(crate) copies: Copies,
     pub(crate) backups: Backups,
-    pub(crate) stops: Stops,
+    pub(crate) stop_generations: StopGenerations,
     /// `true` if a person has given up the writes on the destination.
     pub(crate) destination_is_given_up: bool,
     /// The time at which the undo unpaused the source. An older status says nothing about the nodes.
@@ -95,7 +95,7 @@ pub(crate) struct Backups {
 /// The generation of each stopped `kube-apiserver`, at a time when its etcd had no unsaved write.
 /// If etcd cannot be asked, another generation counts as a start.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Stops {
+pub(crate) struct StopGenerations {
     pub(crate) source: Option<i64>,
     /// `None` until an undo has stopped the destination, and 0 if it had no API server.
     pub(crate) destination: Option<i64>,
@@ -143,11 +143,11 @@ pub(crate) enum Event {
     DestinationStopped {
         at: Timestamp,
         phase: Phase,
-        stops: Stops,
+        stop_generations: StopGenerations,
     },
     DestinationBackedUp {
         backup: Arc<Backup>,
-        stops: Stops,
+        stop_generations: StopGenerations,
     },
     Unpaused(Timestamp),
 }
@@ -162,7 +162,7 @@ impl MoveState {
             before: Baseline::default(),
             copies: Copies { management_cluster: destination, ..Copies::default() },
             backups: Backups::default(),
-            stops: Stops::default(),
+            stop_generations: StopGenerations::default(),
             destination_is_given_up: false,
             unpaused: None,
             downtime: Downtime::default(),
@@ -201,7 +201,7 @@ impl MoveState {
     }
 
     /// Returns the data that etcd gets on the side that stays.
-    pub(crate) fn refill(&self) -> Option<Refill> {
+    pub(crate) fn member_restore(&self) -> Option<MemberRestore> {
         // The volumes keep replaced data under this name, so each refill has its own.
         let (backup, directory) = if self.is_undo() {
             let backup = self.backups.returned.clone()?;
@@ -213,7 +213,7 @@ impl MoveState {
         let script =
             ScriptArguments { directory, revision: start_of(&backup), backup, undo: false };
         let replicas = self.replicas_of(ETCD);
-        Some(Refill { script, replicas, ready: replicas, absent: [].into() })
+        Some(MemberRestore { script, replicas, ready: replicas, absent: [].into() })
     }
 }
 
@@ -294,31 +294,31 @@ impl RunState for MoveState {
             Event::TailSent { tail, before, generation } => {
                 self.backups.tail = Some(tail);
                 self.before = before;
-                self.stops.source = generation;
+                self.stop_generations.source = generation;
             }
             Event::SourceBackedUp { backup, before, generation } => {
                 self.backups.moved = Some(backup);
                 self.before = before;
-                self.stops.source = generation;
+                self.stop_generations.source = generation;
             }
             Event::ScriptAdded => self.backups.source_is_replaced = self.is_undo(),
             Event::MachinesCopied { machines, signers } => {
                 self.copies.machines = Some(machines);
                 self.copies.signers = signers;
             }
-            Event::DestinationStopped { at, phase, stops } => {
+            Event::DestinationStopped { at, phase, stop_generations } => {
                 if self.phase.has_reached(Step::StartPools) {
                     // The destination may have served for days.
                     self.downtime.since = None;
                 }
                 self.downtime.begin(at);
                 self.phase = phase;
-                self.stops = stops;
+                self.stop_generations = stop_generations;
             }
-            Event::DestinationBackedUp { backup, stops } => {
+            Event::DestinationBackedUp { backup, stop_generations } => {
                 self.backups.refills.push(start_of(&backup));
                 self.backups.returned = Some(backup);
-                self.stops = stops;
+                self.stop_generations = stop_generations;
             }
             Event::Unpaused(time) => self.unpaused = Some(time),
         }

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use super::context::{Look, SilentNodes};
+use super::context::{DecisionContext, SilentNodes};
 use crate::runbooks::data::decision::{Decision, refuse, wait};
 use crate::runbooks::data::effect::{Effect, joined};
 use crate::runbooks::data::reason::{Refusal, Wait};
@@ -15,52 +15,52 @@ use crate::runbooks::rules;
 use crate::runbooks::rules::machines::{is_held, listen, set_pause, with_parts};
 
 /// Returns the nodes that report, once none is missing or the caller goes on without them.
-pub(super) fn await_nodes(look: Look<'_>) -> Decision<BTreeSet<String>> {
-    let destination = look.destination;
+pub(super) fn await_nodes(context: DecisionContext<'_>) -> Decision<BTreeSet<String>> {
+    let destination = context.destination;
     // A set would replace a machine that is missing, and its instance would be forgotten.
     let copies = destination.machines()?;
-    let lost = look.saved_machines()?.iter().filter(|saved| {
+    let lost = context.saved_machines()?.iter().filter(|saved| {
         saved.stands_for_instance()
             && saved.counterpart(copies).is_none_or(|copy| copy.meta.is_deleted)
     });
     let machines = joined(lost.map(CapiObject::id));
-    if !machines.is_empty() && look.silent_nodes == SilentNodes::Await {
+    if !machines.is_empty() && context.silent_nodes == SilentNodes::Await {
         return refuse(Refusal::MachinesGone { machines });
     }
     let live = listen(destination)?;
-    rules::dns::refresh(destination, look.archive, look.silent_nodes == SilentNodes::Await)?;
-    if look.silent_nodes == SilentNodes::Await {
-        all_report(look, live)?;
+    rules::dns::refresh(destination, context.archive, context.silent_nodes == SilentNodes::Await)?;
+    if context.silent_nodes == SilentNodes::Await {
+        all_report(context, live)?;
     }
     Ok(live.clone())
 }
 
-fn all_report(look: Look<'_>, live: &BTreeSet<String>) -> Decision {
-    let addresses = hosts(&look.original()?.addresses);
+fn all_report(context: DecisionContext<'_>, live: &BTreeSet<String>) -> Decision {
+    let addresses = hosts(&context.original()?.addresses);
     let mut silent =
-        look.saved_machines()?.iter().filter(|saved| is_silent(saved, live)).peekable();
+        context.saved_machines()?.iter().filter(|saved| is_silent(saved, live)).peekable();
     if silent.peek().is_some() {
         let machines = joined(silent.map(|machine| &machine.id().name));
         return wait(Wait::NodesSilent { hosts: addresses, machines });
     }
     // Nodes without machines have no other witness than their Leases in the restored data.
     if live.is_empty()
-        && look.nodes()? != Nodes::Lost
-        && !look.destination.known_nodes()?.is_empty()
+        && context.nodes()? != Nodes::Lost
+        && !context.destination.known_nodes()?.is_empty()
     {
         return wait(Wait::NoNodeReports { addresses });
     }
-    rules::hosts::have_arrived(look.destination)
+    rules::hosts::have_arrived(context.destination)
 }
 
 /// Releases the machines and the pools, and the health checks when the machines have their nodes.
-pub(super) fn adopt(look: Look<'_>) -> Decision {
-    if look.nodes()? != Nodes::Adopted {
+pub(super) fn adopt(context: DecisionContext<'_>) -> Decision {
+    if context.nodes()? != Nodes::Adopted {
         return Ok(());
     }
-    let Look { state, archive, destination, .. } = look;
-    let saved = look.saved_machines()?;
-    let silent: Vec<_> = silent_machines(look, &state.nodes)?
+    let DecisionContext { state, archive, destination, .. } = context;
+    let saved = context.saved_machines()?;
+    let silent: Vec<_> = silent_machines(context, &state.nodes)?
         .into_iter()
         .flat_map(|machine| with_parts(machine, saved))
         .collect();
@@ -93,10 +93,10 @@ pub(super) fn adopt(look: Look<'_>) -> Decision {
 }
 
 /// Returns the result of a finished recovery.
-pub(crate) fn report(look: Look<'_>) -> Decision<Recovered> {
-    let saved = look.saved_machines()?;
-    let copies = look.destination.machines()?;
-    let silent = silent_machines(look, &look.state.nodes)?
+pub(crate) fn report(context: DecisionContext<'_>) -> Decision<Recovered> {
+    let saved = context.saved_machines()?;
+    let copies = context.destination.machines()?;
+    let silent = silent_machines(context, &context.state.nodes)?
         .into_iter()
         .filter(|machine| machine.counterpart(copies).is_some());
     let silent = silent.map(|machine| SilentMachine {
@@ -114,21 +114,19 @@ pub(crate) fn report(look: Look<'_>) -> Decision<Recovered> {
             machine.node.as_ref() == Some(node) && machine.counterpart(copies).is_some()
         })
     };
-    let (adopted, without_machine) = look.state.nodes.iter().cloned().partition(has_machine);
+    let (adopted, without_machine) = context.state.nodes.iter().cloned().partition(has_machine);
     // This reads the Leases, so that a process that has not waited for the nodes knows them, too.
-    look.destination.live_nodes()?;
-    let unheard = look.destination.known_nodes()?.difference(&look.state.nodes);
+    context.destination.live_nodes()?;
+    let unheard = context.destination.known_nodes()?.difference(&context.state.nodes);
     let unheard = unheard.filter(|node| !has_machine(node)).cloned().collect();
-    let paused = look
-        .destination
-        .roots()?
-        .pools
-        .iter()
-        .filter(|pool| pool.root.is_paused_by_other(&look.state.run, look.destination.now));
+    let paused =
+        context.destination.roots()?.pools.iter().filter(|pool| {
+            pool.root.is_paused_by_other(&context.state.run, context.destination.now)
+        });
     Ok(Recovered {
-        cluster: look.destination.location().target.to_string(),
-        namespace: look.destination.location().namespace.clone(),
-        nodes: look.nodes()?,
+        cluster: context.destination.location().target.to_string(),
+        namespace: context.destination.location().namespace.clone(),
+        nodes: context.nodes()?,
         adopted,
         silent: silent.collect(),
         without_machine,
@@ -138,13 +136,16 @@ pub(crate) fn report(look: Look<'_>) -> Decision<Recovered> {
 }
 
 /// Returns the machines that must stay paused: their nodes have not reported, or their Agents are missing.
-fn silent_machines<'a>(look: Look<'a>, live: &BTreeSet<String>) -> Decision<Vec<&'a CapiObject>> {
-    let saved = look.saved_machines()?;
+fn silent_machines<'a>(
+    context: DecisionContext<'a>,
+    live: &BTreeSet<String>,
+) -> Decision<Vec<&'a CapiObject>> {
+    let saved = context.saved_machines()?;
     let mut hostless = Vec::new();
-    if let Some(namespace) = rules::hosts::namespace(look.archive)? {
-        hostless = rules::hosts::without_agent(look.destination, namespace, saved)?;
+    if let Some(namespace) = rules::hosts::namespace(context.archive)? {
+        hostless = rules::hosts::without_agent(context.destination, namespace, saved)?;
         // A machine that is released has found its Agent. Its pool may have replaced it since.
-        let copies = look.destination.machines()?;
+        let copies = context.destination.machines()?;
         hostless
             .retain(|part| part.counterpart(copies).is_some_and(|copy| copy.paused_by.is_some()));
     }

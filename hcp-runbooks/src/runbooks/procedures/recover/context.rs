@@ -1,9 +1,9 @@
-//! [`Look`]: the input of every decision of a recovery.
+//! [`DecisionContext`]: the input of every decision of a recovery.
 
 use hcp_core::jiff::Timestamp;
 
 use super::state::RecoverState;
-use crate::runbooks::data::decision::{Decision, Site, Views, refuse};
+use crate::runbooks::data::decision::{Decision, SideReader, Views, refuse};
 use crate::runbooks::data::location::Side;
 use crate::runbooks::data::reason::Refusal;
 use crate::runbooks::data::recovered::Nodes;
@@ -22,15 +22,15 @@ pub(crate) enum SilentNodes {
 }
 
 #[derive(Clone, Copy)]
-pub(crate) struct Look<'a> {
+pub(crate) struct DecisionContext<'a> {
     pub(crate) state: &'a RecoverState,
     pub(crate) silent_nodes: SilentNodes,
     /// The objects in the backup.
-    pub(crate) archive: Site<'a>,
-    pub(crate) destination: Site<'a>,
+    pub(crate) archive: SideReader<'a>,
+    pub(crate) destination: SideReader<'a>,
 }
 
-impl<'a> Look<'a> {
+impl<'a> DecisionContext<'a> {
     pub(crate) const fn new(
         state: &'a RecoverState,
         silent_nodes: SilentNodes,
@@ -40,8 +40,8 @@ impl<'a> Look<'a> {
         Self {
             state,
             silent_nodes,
-            archive: views.site(Side::Source, now),
-            destination: views.site(Side::Destination, now),
+            archive: views.reader(Side::Source, now),
+            destination: views.reader(Side::Destination, now),
         }
     }
 

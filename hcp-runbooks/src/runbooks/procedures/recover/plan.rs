@@ -5,18 +5,21 @@ use std::collections::BTreeSet;
 use hcp_core::version::ReleaseVersion;
 use hcp_etcd::backup::Backup;
 
-use super::context::Look;
+use super::context::DecisionContext;
 use super::state::RecoverState;
-use crate::runbooks::data::decision::{Decision, Site, all_of, if_answered, refuse, refuse_each};
+use crate::runbooks::data::decision::{
+    Decision, SideReader, all_of, if_answered, refuse, refuse_each,
+};
 use crate::runbooks::data::effect::{every_one, joined};
 use crate::runbooks::data::reason::{Refusal, Risk};
 use crate::runbooks::data::recovered::Nodes;
 use crate::runbooks::data::view::addresses::Addresses;
 use crate::runbooks::data::view::object::Object;
-use crate::runbooks::rules::forecast::{Forecast, Stops, compare_sites, forecast};
+use crate::runbooks::rules::forecast::{Forecast, StopScope, compare_sites, forecast};
 use crate::runbooks::rules::notice::{self, Notice};
 use crate::runbooks::rules::{
-    addresses, backups, configuration, contents, destination, hosts, machines, refill, space,
+    addresses, backups, configuration, contents, destination, hosts, machines, member_restore,
+    space,
 };
 
 /// The risks with which a recovery begins, but does not end well without a person.
@@ -36,7 +39,7 @@ pub(crate) fn choose(
     begun: Option<&RecoverState>,
     named: Option<&Backup>,
     run: &str,
-    destination: Site<'_>,
+    destination: SideReader<'_>,
 ) -> Decision<RecoverState> {
     if let Some(begun) = begun {
         let is_other = named.is_some_and(|named| named.file != begun.backup.file);
@@ -69,7 +72,7 @@ pub(crate) fn choose(
     Ok(RecoverState::new(run.to_owned(), backup.into(), destination.now))
 }
 
-fn newest(destination: Site<'_>) -> Decision<Backup> {
+fn newest(destination: SideReader<'_>) -> Decision<Backup> {
     let mut whole = backups::all(destination)?.to_vec();
     whole.retain(Backup::has_attachment);
     let ids: BTreeSet<_> = whole.iter().filter_map(|backup| backup.openshift_id.as_ref()).collect();
@@ -82,28 +85,28 @@ fn newest(destination: Site<'_>) -> Decision<Backup> {
 }
 
 /// Refuses with every obstacle to the start of a recovery. Otherwise, returns its risks.
-pub(crate) fn has_no_obstacle(look: Look<'_>) -> Decision<Vec<Risk>> {
-    let Look { state, archive, destination, .. } = look;
+pub(crate) fn has_no_obstacle(context: DecisionContext<'_>) -> Decision<Vec<Risk>> {
+    let DecisionContext { state, archive, destination, .. } = context;
     all_of([
-        destination::supports(look.sides(), look.original()?),
+        destination::supports(context.sides(), context.original()?),
         destination::operator_is_up(destination),
-        destination::root_names_are_free(look.sides()),
-        destination::has_storage_classes(look.sides()),
-        configuration::names_are_free(look.sides()),
-        destination::kinds_are_usable(look.sides(), look.saved_machines()?, &[destination]),
-        hosts::have_namespace(look.sides()),
-        addresses::ports_are_free(look.sides()),
-        refill::can_deliver(destination, &state.backup),
+        destination::root_names_are_free(context.sides()),
+        destination::has_storage_classes(context.sides()),
+        configuration::names_are_free(context.sides()),
+        destination::kinds_are_usable(context.sides(), context.saved_machines()?, &[destination]),
+        hosts::have_namespace(context.sides()),
+        addresses::ports_are_free(context.sides()),
+        member_restore::can_deliver(destination, &state.backup),
         refuse_each(archive.key_obstacle()?.clone()),
-        compare_sites(look.sides(), Stops::Nothing).and_then(Forecast::verdict),
+        compare_sites(context.sides(), StopScope::Nothing).and_then(Forecast::verdict),
         space::fits_template(archive, &state.backup),
     ])?;
     // This downloads the whole backup, so the quick answers do not wait for it.
-    let mut risks = forecast(archive, Stops::Nothing, Some(&state.backup))?.risks;
-    objects_fit_data(look)?;
-    risks.extend(compare_sites(look.sides(), Stops::Nothing)?.risks);
-    risks.extend(outdated_machines(look)?);
-    if look.original()?.history.is_empty() {
+    let mut risks = forecast(archive, StopScope::Nothing, Some(&state.backup))?.risks;
+    objects_fit_data(context)?;
+    risks.extend(compare_sites(context.sides(), StopScope::Nothing)?.risks);
+    risks.extend(outdated_machines(context)?);
+    if context.original()?.history.is_empty() {
         let cause = "its image names no version".to_owned();
         risks.push(Risk::NotChecked { what: "the release", cause });
     }
@@ -112,18 +115,18 @@ pub(crate) fn has_no_obstacle(look: Look<'_>) -> Decision<Vec<Risk>> {
 
 /// Refuses to create a control plane that lacks a key of the data, or is older than they are.
 /// The journal keeps neither a key nor a release that the caller gives, so each process asks.
-pub(crate) fn objects_fit_data(look: Look<'_>) -> Decision {
-    let backup = &look.state.backup;
-    if look.destination.cluster()?.is_some() {
+pub(crate) fn objects_fit_data(context: DecisionContext<'_>) -> Decision {
+    let backup = &context.state.backup;
+    if context.destination.cluster()?.is_some() {
         return Ok(());
     }
-    refuse_each(look.archive.key_obstacle()?.clone())?;
-    let cluster = look.original()?;
+    refuse_each(context.archive.key_obstacle()?.clone())?;
+    let cluster = context.original()?;
     let parse = |text: &String| text.parse::<ReleaseVersion>().ok();
     let installed = cluster.history.first().map(|newest| &newest.version);
     let objects = cluster.wanted_version.as_ref().or(installed).and_then(parse);
     // The forecast names a backup whose objects cannot be read.
-    let saved = if_answered(look.archive.inventory(backup))?;
+    let saved = if_answered(context.archive.inventory(backup))?;
     let data = saved.and_then(|saved| parse(saved.version.as_ref()?));
     let older = data.zip(objects).filter(|(data, objects)| data.minor() > objects.minor());
     refuse_each(older.map(|(data, objects)| Refusal::DataNewer {
@@ -133,11 +136,11 @@ pub(crate) fn objects_fit_data(look: Look<'_>) -> Decision {
 }
 
 /// Names the saved machines whose nodes were gone, down or still starting at the time of the data.
-fn outdated_machines(look: Look<'_>) -> Decision<Option<Risk>> {
-    let Some(saved) = if_answered(look.archive.inventory(&look.state.backup))? else {
+fn outdated_machines(context: DecisionContext<'_>) -> Decision<Option<Risk>> {
+    let Some(saved) = if_answered(context.archive.inventory(&context.state.backup))? else {
         return Ok(None);
     };
-    let silent = look.saved_machines()?.iter().filter(|machine| {
+    let silent = context.saved_machines()?.iter().filter(|machine| {
         let node = machine.node.as_ref().and_then(|name| saved.nodes.get(name));
         machine.is_machine()
             && !node.is_some_and(|node| node.is_healthy_for(machine.provider_id.as_ref()))
@@ -147,41 +150,42 @@ fn outdated_machines(look: Look<'_>) -> Decision<Option<Risk>> {
 }
 
 /// Returns the whole backup from which a fold has its objects.
-fn origin_of_objects(look: Look<'_>) -> Decision<Option<&Backup>> {
-    let fold = &look.state.backup;
-    let mut others = if_answered(look.destination.backups())?.into_iter().flatten();
+fn origin_of_objects(context: DecisionContext<'_>) -> Decision<Option<&Backup>> {
+    let fold = &context.state.backup;
+    let mut others = if_answered(context.destination.backups())?.into_iter().flatten();
     Ok(others.find(|other| {
         fold.folded.is_some() && other.folded.is_none() && other.has_attachment_of(fold)
     }))
 }
 
-pub(crate) fn notices(look: Look<'_>) -> Decision<Vec<Notice>> {
-    let backup = &look.state.backup;
-    let mut notices = vec![Notice::Nodes(look.nodes()?)];
+pub(crate) fn notices(context: DecisionContext<'_>) -> Decision<Vec<Notice>> {
+    let backup = &context.state.backup;
+    let mut notices = vec![Notice::Nodes(context.nodes()?)];
     // A named backup does not depend on the other manifests.
-    let mut others = if_answered(look.destination.backups())?.into_iter().flatten();
+    let mut others = if_answered(context.destination.backups())?.into_iter().flatten();
     let newer = others.find(|other| {
         other.openshift_id == backup.openshift_id && other.revision > backup.revision
     });
     notices.extend(newer.map(|newer| Notice::NewerSnapshot(newer.time)));
-    let unread = if_answered(backups::in_doubt(look.destination, Some(backup)))?;
+    let unread = if_answered(backups::in_doubt(context.destination, Some(backup)))?;
     notices
         .extend(unread.into_iter().flatten().map(|entry| Notice::FlawedEntry(entry.to_string())));
-    let cluster = look.original()?;
-    notices.extend(contents::user_volumes(look.archive)?.map(Notice::Unsaved));
+    let cluster = context.original()?;
+    notices.extend(contents::user_volumes(context.archive)?.map(Notice::Unsaved));
     notices.extend(cluster.addresses.unnamed_services.iter().cloned().map(Notice::NoHostName));
     // With external infrastructure, that router stays where it is.
-    if look.nodes()? == Nodes::Lost {
+    if context.nodes()? == Nodes::Lost {
         notices.extend(cluster.addresses.router_domain.clone().map(Notice::RouterDomain));
     }
-    notices.extend(notice::of_copy(look.archive, cluster)?);
-    if !look.saved_machines()?.is_empty() {
-        let rolling = machines::rolling_pools(&look.archive.roots()?.pools, look.saved_machines()?);
+    notices.extend(notice::of_copy(context.archive, cluster)?);
+    if !context.saved_machines()?.is_empty() {
+        let rolling =
+            machines::rolling_pools(&context.archive.roots()?.pools, context.saved_machines()?);
         notices.extend(rolling.into_iter().map(|pool| Notice::PoolRollsOut(pool.to_owned())));
     }
     let external = backup.encryption_keys.iter().filter(|key| key.is_external());
     notices.extend(external.map(|key| Notice::ExternalKey(key.name.clone())));
-    notices.extend(origin_of_objects(look)?.map(|whole| Notice::ObjectsOlder {
+    notices.extend(origin_of_objects(context)?.map(|whole| Notice::ObjectsOlder {
         saved: whole.time,
         by_seconds: backup.time.duration_since(whole.time).as_secs().max(0),
     }));
@@ -189,6 +193,6 @@ pub(crate) fn notices(look: Look<'_>) -> Decision<Vec<Notice>> {
 }
 
 /// Returns the names and addresses that must lead to the destination.
-pub(crate) fn addresses(look: Look<'_>) -> Decision<Addresses> {
-    Ok(look.original()?.addresses.clone())
+pub(crate) fn addresses(context: DecisionContext<'_>) -> Decision<Addresses> {
+    Ok(context.original()?.addresses.clone())
 }

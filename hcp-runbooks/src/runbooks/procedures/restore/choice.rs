@@ -4,40 +4,40 @@ use std::sync::Arc;
 
 use hcp_etcd::backup::Backup;
 
-use crate::runbooks::data::decision::{Decision, Probe, Site, all_of, if_answered, refuse};
+use crate::runbooks::data::decision::{Decision, Probe, SideReader, all_of, if_answered, refuse};
 use crate::runbooks::data::reason::Refusal;
 use crate::runbooks::rules::fitness::members_are_reachable;
-use crate::runbooks::rules::forecast::{Stops, allows_stop};
-use crate::runbooks::rules::{backups, keys, refill, space, workloads};
+use crate::runbooks::rules::forecast::{StopScope, allows_stop};
+use crate::runbooks::rules::{backups, keys, member_restore, space, workloads};
 
 /// Returns the named backup, or else the newest one. Refuses with all obstacles to its restore.
-pub(super) fn choose(site: Site<'_>, named: Option<&Backup>) -> Decision<Arc<Backup>> {
-    if if_answered(site.etcd_certificates())?.is_some_and(|found| found.have_lost_signer) {
+pub(super) fn choose(reader: SideReader<'_>, named: Option<&Backup>) -> Decision<Arc<Backup>> {
+    if if_answered(reader.etcd_certificates())?.is_some_and(|found| found.have_lost_signer) {
         return refuse(Refusal::SignerReplaced);
     }
     // This comes alone, because each request to a pod on a dead node would wait for its timeout.
-    allows_stop(site, Stops::EtcdAndServers)?;
-    let chosen = select(site, named).map(Arc::new);
+    allows_stop(reader, StopScope::EtcdAndServers)?;
+    let chosen = select(reader, named).map(Arc::new);
     all_of([
-        workloads::etcd_can_restart(site),
-        site.probe(Probe::Permissions(Vec::new())).map(drop),
-        members_are_reachable(site),
+        workloads::etcd_can_restart(reader),
+        reader.probe(Probe::Permissions(Vec::new())).map(drop),
+        members_are_reachable(reader),
         chosen.clone().and_then(|backup| {
-            all_of([space::fits_volumes(site, &backup), keys::are_known(site, &backup)])
+            all_of([space::fits_volumes(reader, &backup), keys::are_known(reader, &backup)])
         }),
-        chosen.clone().and_then(|backup| refill::can_deliver(site, &backup)),
-        chosen.clone().and_then(|backup| site.probe(Probe::AdmitsScript(backup)).map(drop)),
+        chosen.clone().and_then(|backup| member_restore::can_deliver(reader, &backup)),
+        chosen.clone().and_then(|backup| reader.probe(Probe::AdmitsScript(backup)).map(drop)),
     ])?;
     chosen
 }
 
-fn select(site: Site<'_>, named: Option<&Backup>) -> Decision<Backup> {
-    let id = site.cluster()?.and_then(|cluster| cluster.openshift_id.as_deref());
+fn select(reader: SideReader<'_>, named: Option<&Backup>) -> Decision<Backup> {
+    let id = reader.cluster()?.and_then(|cluster| cluster.openshift_id.as_deref());
     let backup = match named {
         Some(named) => named.clone(),
-        None => newest(site, id)?,
+        None => newest(reader, id)?,
     };
-    if backup.cluster != site.location().target.to_string() || !backup.may_be_of(id) {
+    if backup.cluster != reader.location().target.to_string() || !backup.may_be_of(id) {
         let [its_id, id] =
             [backup.openshift_id.as_deref(), id].map(|id| id.unwrap_or("unknown").to_owned());
         return refuse(Refusal::ForeignBackup { name: backup.cluster, its_id, id });
@@ -45,11 +45,11 @@ fn select(site: Site<'_>, named: Option<&Backup>) -> Decision<Backup> {
     Ok(backup)
 }
 
-fn newest(site: Site<'_>, id: Option<&str>) -> Decision<Backup> {
-    let backups = backups::all(site)?;
-    let running = site.etcd()?.members.iter().filter_map(|member| member.status.as_ref().ok());
+fn newest(reader: SideReader<'_>, id: Option<&str>) -> Decision<Backup> {
+    let backups = backups::all(reader)?;
+    let running = reader.etcd()?.members.iter().filter_map(|member| member.status.as_ref().ok());
     let running: Vec<_> = running.map(|status| (status.cluster_id, status.revision)).collect();
     let newest = backups::newest_of(backups.to_vec(), id, &running).or_else(refuse)?;
-    backups::none_is_skipped(site, newest.as_ref())?;
+    backups::none_is_skipped(reader, newest.as_ref())?;
     newest.map_or_else(|| refuse(Refusal::NoBackup), Ok)
 }

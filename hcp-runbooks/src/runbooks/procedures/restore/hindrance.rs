@@ -6,7 +6,7 @@ use hcp_core::OPERATOR_NAMESPACE;
 use serde::Serialize;
 
 use super::table::{Step, WITH_SCRIPT};
-use crate::runbooks::data::decision::{Decision, Site, if_answered};
+use crate::runbooks::data::decision::{Decision, SideReader, if_answered};
 use crate::runbooks::data::steps::number;
 use crate::runbooks::data::view::object::Object as _;
 
@@ -20,26 +20,26 @@ pub(crate) enum Hindrance {
 }
 
 /// Returns the conditions at which the operators stop, and the operators that cannot confirm a pause.
-pub(crate) fn all(site: Site<'_>) -> Decision<Vec<Hindrance>> {
-    let blocked = site.reconciliation()?.blocked_by.clone();
+pub(crate) fn all(reader: SideReader<'_>) -> Decision<Vec<Hindrance>> {
+    let blocked = reader.reconciliation()?.blocked_by.clone();
     let mut found =
         Vec::from_iter(blocked.map(|condition| Hindrance::ClusterBlocked { condition }));
-    found.extend(site.roots()?.pools.iter().filter_map(|pool| {
+    found.extend(reader.roots()?.pools.iter().filter_map(|pool| {
         Some(Hindrance::PoolBlocked {
             pool: pool.id().name.clone(),
             condition: pool.blocked_by.clone()?,
         })
     }));
     // A restore needs no permission in the namespace of HyperShift.
-    if if_answered(site.operator_is_down())? == Some(&true) {
+    if if_answered(reader.operator_is_down())? == Some(&true) {
         found
             .push(Hindrance::OperatorDown { deployment: format!("{OPERATOR_NAMESPACE}/operator") });
     }
     if let Some(own) =
-        site.workloads()?.deployment("control-plane-operator").filter(|own| own.ready == 0)
+        reader.workloads()?.deployment("control-plane-operator").filter(|own| own.ready == 0)
     {
         found.push(Hindrance::OperatorDown {
-            deployment: format!("{}/{}", site.location().namespace, own.name),
+            deployment: format!("{}/{}", reader.location().namespace, own.name),
         });
     }
     Ok(found)

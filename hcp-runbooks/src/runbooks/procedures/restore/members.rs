@@ -6,22 +6,22 @@
 use std::collections::BTreeSet;
 
 use super::state::RestoreState;
-use crate::runbooks::data::decision::{Decision, Next, Site, wait};
+use crate::runbooks::data::decision::{Decision, EngineRequest, SideReader, wait};
 use crate::runbooks::data::effect::joined;
 use crate::runbooks::data::reason::{Risk, Unplaced, Wait};
 use crate::runbooks::data::steps::RunState as _;
 use crate::runbooks::data::view::workloads::{PodView, Script};
+use crate::runbooks::rules::member_restore::STRAGGLER_MINUTES;
 use crate::runbooks::rules::placement;
-use crate::runbooks::rules::refill::STRAGGLER_MINUTES;
 
 /// The seconds in which a new claim usually gets its volume, and its pod a node.
 const SCHEDULING_SECONDS: i64 = 60;
 
 /// Returns the members that are not ready, and cannot be expected soon.
-pub(super) fn absent(state: &RestoreState, site: Site<'_>) -> Decision<BTreeSet<String>> {
-    let pods = site.workloads()?.etcd_workload().into_iter().flat_map(|etcd| &etcd.pods);
+pub(super) fn absent(state: &RestoreState, reader: SideReader<'_>) -> Decision<BTreeSet<String>> {
+    let pods = reader.workloads()?.etcd_workload().into_iter().flat_map(|etcd| &etcd.pods);
     let is_absent = |pod: &&PodView| {
-        let age = age(site, pod);
+        let age = age(reader, pod);
         let is_late = (pod.unschedulable.is_some() && age >= SCHEDULING_SECONDS)
             || (age >= 60 * STRAGGLER_MINUTES
                 && (pod.failure.is_some() || pod.script != Script::Running));
@@ -34,10 +34,10 @@ pub(super) fn absent(state: &RestoreState, site: Site<'_>) -> Decision<BTreeSet<
 /// Names the cause and the remedy if a step waits for pods whose nodes have failed.
 pub(crate) fn explain<T>(
     state: &RestoreState,
-    site: Site<'_>,
+    reader: SideReader<'_>,
     decision: Decision<T>,
 ) -> Decision<T> {
-    let Err(Next::Wait(
+    let Err(EngineRequest::Wait(
         Wait::PodsNotReady { .. }
         | Wait::ScriptRuns { .. }
         | Wait::EtcdDown { .. }
@@ -47,28 +47,28 @@ pub(crate) fn explain<T>(
     else {
         return decision;
     };
-    let workloads = site.workloads()?;
+    let workloads = reader.workloads()?;
     let all = workloads.others.iter().chain(workloads.etcd_workload());
     // A large management cluster has many nodes, so an ordinary start does not read them.
-    let is_late = |pod: &&PodView| !pod.is_ready && age(site, pod) >= SCHEDULING_SECONDS;
+    let is_late = |pod: &&PodView| !pod.is_ready && age(reader, pod) >= SCHEDULING_SECONDS;
     let late: Vec<_> = all.flat_map(|workload| &workload.pods).filter(is_late).collect();
     if !late.is_empty()
-        && let Some((node, pods)) = placement::silent_nodes(site, &late)?.pop()
+        && let Some((node, pods)) = placement::silent_nodes(reader, &late)?.pop()
     {
-        return wait(Wait::NodeMustBeOff { side: site.side, node, pods });
+        return wait(Wait::NodeMustBeOff { side: reader.side, node, pods });
     }
-    missing_majority(state, site)?.map_or(decision, wait)
+    missing_majority(state, reader)?.map_or(decision, wait)
 }
 
-fn missing_majority(state: &RestoreState, site: Site<'_>) -> Decision<Option<Wait>> {
-    let Some(set) = &site.workloads()?.etcd else { return Ok(None) };
+fn missing_majority(state: &RestoreState, reader: SideReader<'_>) -> Decision<Option<Wait>> {
+    let Some(set) = &reader.workloads()?.etcd else { return Ok(None) };
     let pods = &set.workload.pods;
     let pending = pods.iter().filter(|pod| pod.unschedulable.is_some()).count();
     if pending == 0 || set.workload.ready > set.workload.replicas / 2 {
         return Ok(None);
     }
     let is_lost = |cause: &Unplaced| matches!(cause, Unplaced::VolumeLost { .. });
-    let mut unplaced = placement::unplaced_members(site)?;
+    let mut unplaced = placement::unplaced_members(reader)?;
     let mut useless = BTreeSet::new();
     if !set.has_script || state.is_undo() {
         // Without the script, only a member that has got the data can help.
@@ -89,13 +89,13 @@ fn missing_majority(state: &RestoreState, site: Site<'_>) -> Decision<Option<Wai
     }))
 }
 
-fn age(site: Site<'_>, pod: &PodView) -> i64 {
-    pod.created.map_or(0, |created| site.now.duration_since(created).as_secs())
+fn age(reader: SideReader<'_>, pod: &PodView) -> i64 {
+    pod.created.map_or(0, |created| reader.now.duration_since(created).as_secs())
 }
 
 /// Names the members that a finished run leaves to the repair.
-pub(crate) fn left(site: Site<'_>) -> Decision<Vec<Risk>> {
-    let pods = site.workloads()?.etcd_workload().into_iter().flat_map(|etcd| &etcd.pods);
+pub(crate) fn left(reader: SideReader<'_>) -> Decision<Vec<Risk>> {
+    let pods = reader.workloads()?.etcd_workload().into_iter().flat_map(|etcd| &etcd.pods);
     let left = pods.filter(|pod| !pod.is_ready).map(|pod| {
         let cause = match (&pod.unschedulable, &pod.failure) {
             (Some(_), _) => "its pod gets no node".to_owned(),

@@ -8,7 +8,7 @@ use hcp_etcd::History;
 use hcp_etcd::backup::Backup;
 use hcp_etcd::snapshot::raised_revision;
 
-use super::table::{Guard, PREPARED, Row, Step, UNDO, WITH_SCRIPT, Way};
+use super::table::{Guard, PREPARED, RestoreStrategy, Row, Step, UNDO, WITH_SCRIPT};
 use crate::runbooks::data::effect::ScriptArguments;
 use crate::runbooks::data::fold::Fold;
 use crate::runbooks::data::outage::Downtime;
@@ -16,8 +16,8 @@ use crate::runbooks::data::reason::Remedy;
 use crate::runbooks::data::steps::{RunState, number, position};
 use crate::runbooks::data::view::etcd::Health;
 use crate::runbooks::data::view::workloads::ETCD;
-use crate::runbooks::rules::fitness::{ESSENTIAL, Needs};
-use crate::runbooks::rules::refill::Refill;
+use crate::runbooks::rules::fitness::{ESSENTIAL, ReadinessCriteria};
+use crate::runbooks::rules::member_restore::MemberRestore;
 
 /// The age from which a cluster may have gone on without its unfinished restore.
 pub(super) const STALE_AFTER: SignedDuration = SignedDuration::from_hours(1);
@@ -25,12 +25,12 @@ pub(super) const STALE_AFTER: SignedDuration = SignedDuration::from_hours(1);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Phase {
     Forward(Step),
-    Undo { reached: Reached, step: Step },
+    Undo { undo_scope: UndoScope, step: Step },
 }
 
 /// The deepest part of the cluster that a restore may have touched.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Reached {
+pub(crate) enum UndoScope {
     /// etcd has run all the time.
     Servers,
     /// etcd may have stopped, but has its old data.
@@ -45,8 +45,8 @@ pub(crate) struct RestoreState {
     /// The UID of the `HostedCluster`.
     pub(crate) uid: String,
     pub(crate) phase: Phase,
-    pub(crate) way: Way,
-    /// The reason why the run has left the way [`Way::Prepared`].
+    pub(crate) strategy: RestoreStrategy,
+    /// The reason why the run has left [`RestoreStrategy::Prepared`].
     pub(crate) detour: Option<String>,
     pub(crate) downtime: Downtime,
     pub(crate) backup: Arc<Backup>,
@@ -141,12 +141,12 @@ impl RestoreState {
         number(self.rows(), &step)
     }
 
-    pub(super) fn reached(&self) -> Reached {
+    pub(super) fn undo_scope(&self) -> UndoScope {
         match self.phase {
-            Phase::Undo { reached, .. } => reached,
-            Phase::Forward(_) if self.has_passed(Step::StopEtcd) => Reached::Data,
-            Phase::Forward(Step::StopEtcd) => Reached::Etcd,
-            Phase::Forward(_) => Reached::Servers,
+            Phase::Undo { undo_scope, .. } => undo_scope,
+            Phase::Forward(_) if self.has_passed(Step::StopEtcd) => UndoScope::Data,
+            Phase::Forward(Step::StopEtcd) => UndoScope::Etcd,
+            Phase::Forward(_) => UndoScope::Servers,
         }
     }
 
@@ -168,14 +168,17 @@ impl RestoreState {
     }
 
     /// Returns the state that etcd must have before the API starts.
-    pub(super) fn needs(&self) -> Needs<'_> {
+    pub(super) fn criteria(&self) -> ReadinessCriteria<'_> {
         match (self.phase, self.old.highest) {
-            (Phase::Forward(_), _) => {
-                Needs { writes: true, ..Needs::data(self.revision, Remedy::RestoreAnew) }
-            }
+            (Phase::Forward(_), _) => ReadinessCriteria {
+                writes: true,
+                ..ReadinessCriteria::data(self.revision, Remedy::RestoreAnew)
+            },
             // The undo began before the stop of the API, or etcd did not serve before the run.
-            (Phase::Undo { reached: Reached::Servers, .. }, None) => Needs::default(),
-            (Phase::Undo { .. }, highest) => Needs::data(
+            (Phase::Undo { undo_scope: UndoScope::Servers, .. }, None) => {
+                ReadinessCriteria::default()
+            }
+            (Phase::Undo { .. }, highest) => ReadinessCriteria::data(
                 highest.unwrap_or(self.backup.revision),
                 Remedy::SaveVolumesAndRestoreAnew,
             ),
@@ -183,8 +186,8 @@ impl RestoreState {
     }
 
     /// Returns the state in which the run may end. An undo cannot cure what was broken before.
-    pub(super) fn goal(&self, absent: &BTreeSet<String>) -> Needs<'_> {
-        let mut goal = self.needs();
+    pub(super) fn goal(&self, absent: &BTreeSet<String>) -> ReadinessCriteria<'_> {
+        let mut goal = self.criteria();
         if !self.is_undo() {
             goal.members = self.members_without(absent);
             goal.deployments
@@ -203,7 +206,7 @@ impl RestoreState {
         (all - i32::try_from(absent.len()).unwrap_or(all)).max(all / 2 + 1)
     }
 
-    pub(super) fn refill(&self, absent: BTreeSet<String>) -> Refill {
+    pub(super) fn member_restore(&self, absent: BTreeSet<String>) -> MemberRestore {
         let undo = self.is_undo();
         let replicas = self.replicas_of(ETCD);
         // With its old data, a majority can serve, though another member may have lost its volume.
@@ -216,24 +219,24 @@ impl RestoreState {
             revision: self.revision,
             undo,
         };
-        Refill { script, replicas, ready, absent }
+        MemberRestore { script, replicas, ready, absent }
     }
 
     fn note_stop_of_etcd(&mut self, now: Timestamp) {
-        if self.way == Way::Prepared && self.old.highest >= Some(self.revision) {
+        if self.strategy == RestoreStrategy::Prepared && self.old.highest >= Some(self.revision) {
             self.take_detour(
                 "the live data have reached a higher revision than the unpacked backup".into(),
             );
         }
-        match self.way {
-            Way::Prepared => self.since = now,
+        match self.strategy {
+            RestoreStrategy::Prepared => self.since = now,
             // Another restore may have ended since the plan.
-            Way::Script => self.stamp(now),
+            RestoreStrategy::Script => self.stamp(now),
         }
     }
 
     fn take_detour(&mut self, cause: String) {
-        self.way = Way::Script;
+        self.strategy = RestoreStrategy::Script;
         self.detour = Some(cause);
     }
 
@@ -263,10 +266,10 @@ impl RunState for RestoreState {
     }
 
     fn rows(&self) -> &'static [Row] {
-        match (self.phase, self.way) {
+        match (self.phase, self.strategy) {
             (Phase::Undo { .. }, _) => UNDO,
-            (Phase::Forward(_), Way::Prepared) => PREPARED,
-            (Phase::Forward(_), Way::Script) => WITH_SCRIPT,
+            (Phase::Forward(_), RestoreStrategy::Prepared) => PREPARED,
+            (Phase::Forward(_), RestoreStrategy::Script) => WITH_SCRIPT,
         }
     }
 
@@ -281,7 +284,7 @@ impl RunState for RestoreState {
             Event::OldDataSeen(old) => self.old = old,
             Event::RepairsForbidden(old, now) => {
                 self.old = old;
-                if self.way == Way::Prepared {
+                if self.strategy == RestoreStrategy::Prepared {
                     // The unpacked data have their revision, so it cannot wait for etcd's stop.
                     self.stamp(now);
                 }

@@ -27,9 +27,9 @@ pub(crate) enum Step {
     End,
 }
 
-/// The way in which the members get the backup.
+/// How the members get the backup.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Way {
+pub(crate) enum RestoreStrategy {
     /// Pods beside the members unpack it while the API serves.
     Prepared,
     /// An init container of etcd's pods does that while the API is down. An undo always uses it.

@@ -1,7 +1,9 @@
 //! The condition and the changes of each remedy. This is pure.
 
 use super::kind::SafeRemedy;
-use crate::runbooks::data::decision::{Decision, Next, Site, refuse, refuse_each, wait};
+use crate::runbooks::data::decision::{
+    Decision, EngineRequest, SideReader, refuse, refuse_each, wait,
+};
 use crate::runbooks::data::effect::Effect;
 use crate::runbooks::data::reason::{Refusal, Remedy, Risk, Unplaced, Wait};
 use crate::runbooks::data::view::etcd::CERTIFICATES;
@@ -9,44 +11,48 @@ use crate::runbooks::data::view::machines::CapiObject;
 use crate::runbooks::data::view::object::{Object as _, ids, leaves_first};
 use crate::runbooks::data::view::placement::NodeState;
 use crate::runbooks::data::view::workloads::{API_SERVER, PodView};
-use crate::runbooks::rules::fitness::{Needs, health};
-use crate::runbooks::rules::forecast::{Stops, allows_stop};
+use crate::runbooks::rules::fitness::{ReadinessCriteria, health};
+use crate::runbooks::rules::forecast::{StopScope, allows_stop};
 use crate::runbooks::rules::machines::{listen, with_parts};
-use crate::runbooks::rules::refill::etcd_set;
+use crate::runbooks::rules::member_restore::etcd_set;
 use crate::runbooks::rules::{holds, hosts, placement, workloads};
 
 /// Returns the changes that are safe now, or refuses.
-pub(crate) fn changes(remedy: &SafeRemedy, site: Site<'_>) -> Decision<Vec<Effect>> {
+pub(crate) fn changes(remedy: &SafeRemedy, reader: SideReader<'_>) -> Decision<Vec<Effect>> {
     let mut changes = match remedy {
-        SafeRemedy::ReleaseMachines => release_machines(site),
-        SafeRemedy::AdoptMachine(name) => adopt_machine(site, name),
-        SafeRemedy::ReplaceMachine(name) => replace_machine(site, name),
-        SafeRemedy::ConfirmNodeOff(node) => confirm_off(site, node),
-        SafeRemedy::ReplaceVolume(member) => replace_volume(site, member),
-        SafeRemedy::RenewEtcdCertificates => renew_certificates(site),
+        SafeRemedy::ReleaseMachines => release_machines(reader),
+        SafeRemedy::AdoptMachine(name) => adopt_machine(reader, name),
+        SafeRemedy::ReplaceMachine(name) => replace_machine(reader, name),
+        SafeRemedy::ConfirmNodeOff(node) => confirm_off(reader, node),
+        SafeRemedy::ReplaceVolume(member) => replace_volume(reader, member),
+        SafeRemedy::RenewEtcdCertificates => renew_certificates(reader),
     }?;
     changes.retain(|change| !change.is_empty());
     Ok(changes)
 }
 
 /// Does the work that follows the changes. Returns what is left to a person.
-pub(crate) fn finish(remedy: &SafeRemedy, site: Site<'_>) -> Decision<Option<Risk>> {
+pub(crate) fn finish(remedy: &SafeRemedy, reader: SideReader<'_>) -> Decision<Option<Risk>> {
     match remedy {
-        SafeRemedy::ReleaseMachines => holds::publish(site).and_then(|()| holds::left(site)),
+        SafeRemedy::ReleaseMachines => holds::publish(reader).and_then(|()| holds::left(reader)),
         SafeRemedy::AdoptMachine(_) | SafeRemedy::ReplaceMachine(_) => {
-            holds::publish(site).map(|()| None)
+            holds::publish(reader).map(|()| None)
         }
         SafeRemedy::ConfirmNodeOff(_) | SafeRemedy::ReplaceVolume(_) => Ok(None),
         SafeRemedy::RenewEtcdCertificates => {
-            site.apply_all(restarts(site)?)?;
-            let members = etcd_set(site)?.workload.replicas;
-            Needs { members, ..Needs::data(0, Remedy::RestoreAnew) }.are_met(site)?;
+            reader.apply_all(restarts(reader)?)?;
+            let members = etcd_set(reader)?.workload.replicas;
+            ReadinessCriteria { members, ..ReadinessCriteria::data(0, Remedy::RestoreAnew) }
+                .are_met(reader)?;
             // The status of the Deployment may still count the deleted pods.
-            let api = site.workloads()?.deployment(API_SERVER).filter(|api| api.replicas > 0);
+            let api = reader.workloads()?.deployment(API_SERVER).filter(|api| api.replicas > 0);
             if api.is_some_and(|api| {
                 !api.pods.iter().any(|pod| pod.is_ready && pod.deleted.is_none())
             }) {
-                return wait(Wait::DeploymentDown { side: site.side, name: API_SERVER.to_owned() });
+                return wait(Wait::DeploymentDown {
+                    side: reader.side,
+                    name: API_SERVER.to_owned(),
+                });
             }
             Ok(None)
         }
@@ -58,11 +64,11 @@ fn does_not_apply<T>(cause: impl Into<String>) -> Decision<T> {
 }
 
 /// During a restore, the API may still serve the old data, which have all Nodes.
-fn has_no_run(site: Site<'_>) -> Decision {
-    if site.cluster()?.is_none() {
-        return does_not_apply(format!("there is no HostedCluster {}", site.location().target));
+fn has_no_run(reader: SideReader<'_>) -> Decision {
+    if reader.cluster()?.is_none() {
+        return does_not_apply(format!("there is no HostedCluster {}", reader.location().target));
     }
-    match site.lease()? {
+    match reader.lease()? {
         Some(_) => does_not_apply(
             "a restore, a move or a recovery is unfinished; finish or undo that run first",
         ),
@@ -70,29 +76,29 @@ fn has_no_run(site: Site<'_>) -> Decision {
     }
 }
 
-fn release_machines(site: Site<'_>) -> Decision<Vec<Effect>> {
-    has_no_run(site)?;
+fn release_machines(reader: SideReader<'_>) -> Decision<Vec<Effect>> {
+    has_no_run(reader)?;
     let mut held: Vec<_> =
-        site.machines()?.iter().filter(|machine| holds::is_held(machine)).collect();
+        reader.machines()?.iter().filter(|machine| holds::is_held(machine)).collect();
     if !held.is_empty() {
-        site.hosted_nodes()?;
-        held.retain(|machine| holds::has_ready_node(site, machine));
+        reader.hosted_nodes()?;
+        held.retain(|machine| holds::has_ready_node(reader, machine));
     }
     Ok(vec![Effect::SetMachinePause(ids(held), None)])
 }
 
-fn adopt_machine(site: Site<'_>, name: &str) -> Decision<Vec<Effect>> {
-    let (machine, all) = (paused_machine(site, name)?, site.machines()?);
+fn adopt_machine(reader: SideReader<'_>, name: &str) -> Decision<Vec<Effect>> {
+    let (machine, all) = (paused_machine(reader, name)?, reader.machines()?);
     if machine.meta.is_deleted {
         return does_not_apply(format!(
             "Machine {name} is being deleted, so its release would terminate the instance"
         ));
     }
-    if reporting_node(site, machine)?.is_none_or(|is_ready| !is_ready) {
+    if reporting_node(reader, machine)?.is_none_or(|is_ready| !is_ready) {
         return does_not_apply(format!("Machine {name} has no ready Node whose kubelet reports"));
     }
-    if let Some(namespace) = hosts::namespace(site)? {
-        let hostless = hosts::without_agent(site, namespace, all)?;
+    if let Some(namespace) = hosts::namespace(reader)? {
+        let hostless = hosts::without_agent(reader, namespace, all)?;
         if with_parts(machine, all).any(|part| part.counterpart(hostless.iter().copied()).is_some())
         {
             return does_not_apply(format!(
@@ -103,22 +109,22 @@ fn adopt_machine(site: Site<'_>, name: &str) -> Decision<Vec<Effect>> {
     Ok(vec![Effect::SetMachinePause(leaves_first(with_parts(machine, all)), None)])
 }
 
-fn replace_machine(site: Site<'_>, name: &str) -> Decision<Vec<Effect>> {
-    let machine = paused_machine(site, name)?;
-    if reporting_node(site, machine)?.is_some() {
+fn replace_machine(reader: SideReader<'_>, name: &str) -> Decision<Vec<Effect>> {
+    let machine = paused_machine(reader, name)?;
+    if reporting_node(reader, machine)?.is_some() {
         return does_not_apply(format!(
             "the kubelet of {} reports, so its instance runs",
             machine.id()
         ));
     }
-    let parts = leaves_first(with_parts(machine, site.machines()?));
+    let parts = leaves_first(with_parts(machine, reader.machines()?));
     Ok(vec![Effect::Delete(ids([machine])), Effect::SetMachinePause(parts, None)])
 }
 
-fn paused_machine<'a>(site: Site<'a>, name: &str) -> Decision<&'a CapiObject> {
-    has_no_run(site)?;
+fn paused_machine<'a>(reader: SideReader<'a>, name: &str) -> Decision<&'a CapiObject> {
+    has_no_run(reader)?;
     let mut paused =
-        site.machines()?.iter().filter(|found| found.is_machine() && found.paused_by.is_some());
+        reader.machines()?.iter().filter(|found| found.is_machine() && found.paused_by.is_some());
     let found = paused.find(|found| found.id().name == name || found.node.as_deref() == Some(name));
     found.map_or_else(|| does_not_apply(format!("the cluster has no paused Machine {name}")), Ok)
 }
@@ -126,9 +132,9 @@ fn paused_machine<'a>(site: Site<'a>, name: &str) -> Decision<&'a CapiObject> {
 /// Returns whether the Node of a Machine is ready, or `None` if its kubelet renews no Lease.
 ///
 /// Restored data can show a dead Node as ready. A paused copy of a Machine knows only its instance.
-fn reporting_node(site: Site<'_>, machine: &CapiObject) -> Decision<Option<bool>> {
-    let live = listen(site)?;
-    let nodes = site.hosted_nodes()?;
+fn reporting_node(reader: SideReader<'_>, machine: &CapiObject) -> Decision<Option<bool>> {
+    let live = listen(reader)?;
+    let nodes = reader.hosted_nodes()?;
     let of_instance = nodes
         .iter()
         .find(|(_, node)| node.provider_id.is_some() && node.provider_id == machine.provider_id);
@@ -141,8 +147,8 @@ fn reporting_node(site: Site<'_>, machine: &CapiObject) -> Decision<Option<bool>
     }))
 }
 
-fn confirm_off(site: Site<'_>, name: &str) -> Decision<Vec<Effect>> {
-    match site.management_nodes()?.iter().find(|node| node.name == name).map(|node| node.state) {
+fn confirm_off(reader: SideReader<'_>, name: &str) -> Decision<Vec<Effect>> {
+    match reader.management_nodes()?.iter().find(|node| node.name == name).map(|node| node.state) {
         Some(NodeState::Silent) => Ok(vec![Effect::FenceNode(name.to_owned())]),
         Some(NodeState::Off) => Ok(Vec::new()),
         Some(_) => {
@@ -152,14 +158,14 @@ fn confirm_off(site: Site<'_>, name: &str) -> Decision<Vec<Effect>> {
     }
 }
 
-fn replace_volume(site: Site<'_>, member: &str) -> Decision<Vec<Effect>> {
-    let set = etcd_set(site)?;
+fn replace_volume(reader: SideReader<'_>, member: &str) -> Decision<Vec<Effect>> {
+    let set = etcd_set(reader)?;
     if !set.has_script || set.is_undone {
         return does_not_apply(
             "no restore waits to fill a new volume, and empty members could start an empty cluster",
         );
     }
-    let cause = placement::unplaced_members(site)?.into_iter().find(|(name, _)| name == member);
+    let cause = placement::unplaced_members(reader)?.into_iter().find(|(name, _)| name == member);
     let Some((_, Unplaced::VolumeLost { volume, .. })) = cause else {
         return does_not_apply(format!("{member} has not lost its volume"));
     };
@@ -167,29 +173,30 @@ fn replace_volume(site: Site<'_>, member: &str) -> Decision<Vec<Effect>> {
     Ok(changes.into_iter().chain(set.workload.pod(member).map(deletion)).collect())
 }
 
-fn renew_certificates(site: Site<'_>) -> Decision<Vec<Effect>> {
-    has_no_run(site)?;
-    let changes = if site.etcd_certificates()?.have_lost_signer {
-        let operator = site.workloads()?.deployment("control-plane-operator");
-        if site.reconciliation()?.is_paused || operator.is_none_or(|operator| operator.ready == 0) {
+fn renew_certificates(reader: SideReader<'_>) -> Decision<Vec<Effect>> {
+    has_no_run(reader)?;
+    let changes = if reader.etcd_certificates()?.have_lost_signer {
+        let operator = reader.workloads()?.deployment("control-plane-operator");
+        if reader.reconciliation()?.is_paused || operator.is_none_or(|operator| operator.ready == 0)
+        {
             return does_not_apply(
                 "the control-plane operator is paused or down, and would issue no certificates",
             );
         }
         CERTIFICATES.map(Effect::DeleteSecret).into()
-    } else if health(site)?.revision.is_none() {
+    } else if health(reader)?.revision.is_none() {
         // An earlier process may have ended after it had deleted the Secrets.
-        restarts(site)?
+        restarts(reader)?
     } else {
         Vec::new()
     };
     if changes.is_empty() {
         return does_not_apply("the CA in ConfigMap etcd-ca has signed the certificates of etcd");
     }
-    workloads::no_claim_is_deleted(site)?;
-    match allows_stop(site, Stops::EtcdAndServers) {
+    workloads::no_claim_is_deleted(reader)?;
+    match allows_stop(reader, StopScope::EtcdAndServers) {
         // The new CA has started these rollouts, and they can end only after this remedy.
-        Err(Next::Refuse(all)) => refuse_each(
+        Err(EngineRequest::Refuse(all)) => refuse_each(
             all.into_iter().filter(|refusal| !matches!(refusal, Refusal::WorkloadRollsOut { .. })),
         ),
         other => other,
@@ -198,17 +205,17 @@ fn renew_certificates(site: Site<'_>) -> Decision<Vec<Effect>> {
 }
 
 /// Returns the deletions of the API servers and members that are older than the certificates. Both read the CA only at their start.
-fn restarts(site: Site<'_>) -> Decision<Vec<Effect>> {
-    let Some(issued) = site.etcd_certificates()?.created else {
+fn restarts(reader: SideReader<'_>) -> Decision<Vec<Effect>> {
+    let Some(issued) = reader.etcd_certificates()?.created else {
         return wait(Wait::CertificatesMissing);
     };
     let is_old = |pod: &&PodView| pod.deleted.is_none() && pod.created < Some(issued);
-    let servers = site.workloads()?.servers().into_iter().flat_map(|server| &server.pods);
+    let servers = reader.workloads()?.servers().into_iter().flat_map(|server| &server.pods);
     let servers = servers.filter(is_old).map(|pod| pod.name.clone()).collect();
     // The members come last, because a repeat after a kill acts only while etcd is down.
     let mut restarts = vec![Effect::KillServers(Vec::new(), servers)];
     restarts.retain(|restart| !restart.is_empty());
-    restarts.extend(etcd_set(site)?.workload.pods.iter().filter(is_old).map(deletion));
+    restarts.extend(etcd_set(reader)?.workload.pods.iter().filter(is_old).map(deletion));
     Ok(restarts)
 }
 

@@ -129,7 +129,7 @@ async fn an_undo_is_the_result_of_its_key_and_a_finished_run_has_none() {
     for (fake, request) in runbooks() {
         let nothing = end(&fake, || request(&fake, true)).await;
         assert_eq!((nothing.phase, ids(&nothing)), (Refused, vec!["nothing-to-undo"]));
-        // The same process gets another wish.
+        // The same process gets other settings.
         let runs = fake.runs();
         assert_eq!(until(2, &runs, || request(&fake, false)).await.phase, Running);
         let undone = until(i32::MAX, &runs, || request(&fake, true)).await;

@@ -23,7 +23,7 @@ use crate::runbooks::engine::step_loop;
 use crate::runbooks::procedures::recover::plan::NEEDS_HELP;
 use crate::runbooks::procedures::recover::state::RecoverState;
 use crate::runbooks::rules::notice::Notice;
-use crate::runbooks::tasks::backup_selector::Wanted;
+use crate::runbooks::tasks::backup_selector::BackupSelector;
 use crate::runbooks::tasks::recover::RecoverCluster;
 
 const NOT_CHECKED: [&str; 4] = [
@@ -127,8 +127,8 @@ impl Standby {
             (found.site, found.start.is_at_source) =
                 step_loop::attempt(&connections, "", |views, now| {
                     let (saved, here) = (
-                        &views.site(Side::Source, now).record()?.identity,
-                        views.site(Side::Destination, now),
+                        &views.reader(Side::Source, now).record()?.identity,
+                        views.reader(Side::Destination, now),
                     );
                     // A cluster without an id does not count as present, even on its own site.
                     let is_here = begun.is_none()
@@ -138,9 +138,10 @@ impl Standby {
                 .await?;
         }
         found.start.key = begun.and_then(|entry| entry.key);
-        let wanted = found.start.at.map_or(Wanted::Default, Wanted::At);
-        let plan = RecoverCluster::find(connections, wanted).boxed().await?;
-        found.start.claims = plan.attempt(plan.shell.state.clone(), claims::of_cluster).await?;
+        let selector = found.start.at.map_or(BackupSelector::Default, BackupSelector::At);
+        let plan = RecoverCluster::find(connections, selector).boxed().await?;
+        found.start.claims =
+            plan.attempt(plan.plan_state.state.clone(), claims::of_cluster).await?;
         found.note(plan);
         Ok(())
     }
@@ -162,10 +163,10 @@ impl Standby {
 }
 
 impl ClusterReadiness {
-    fn note(&mut self, RecoverCluster { shell, notices, .. }: RecoverCluster) {
-        let (backup, location) = (&shell.state.backup, &shell.connections.location);
+    fn note(&mut self, RecoverCluster { plan_state, notices, .. }: RecoverCluster) {
+        let (backup, location) = (&plan_state.state.backup, &plan_state.connections.location);
         (self.recovery_point, self.objects_time) = (Some(backup.time), Some(backup.time));
-        let mut warnings = shell.warnings;
+        let mut warnings = plan_state.warnings;
         let mut remarks: Vec<_> = backup.folded.iter().flat_map(|fold| fold.warnings()).collect();
         for notice in notices {
             match notice {
@@ -182,8 +183,9 @@ impl ClusterReadiness {
         warnings.extend(remarks.into_iter().map(|what| Risk::Noticed { what }.describe(location)));
         (self.obstacles, self.warnings) =
             warnings.into_iter().partition(|warning| NEEDS_HELP.contains(&warning.id));
-        self.obstacles.extend(shell.obstacle.into_iter().flat_map(|stop| reasons(*stop, location)));
-        self.state = match (shell.is_continued, self.obstacles.is_empty()) {
+        self.obstacles
+            .extend(plan_state.obstacle.into_iter().flat_map(|stop| reasons(*stop, location)));
+        self.state = match (plan_state.is_continued, self.obstacles.is_empty()) {
             (true, _) => ReadinessState::Begun,
             (false, true) => ReadinessState::Ready,
             (false, false) => ReadinessState::NeedsHelp,
@@ -194,7 +196,7 @@ impl ClusterReadiness {
 /// Another cluster of the same name is an obstacle instead.
 async fn is_present(connections: &Connections, newest: &Newest) -> Result<bool, Fault> {
     step_loop::attempt(connections, "", |views, now| {
-        Ok(views.site(Side::Destination, now).cluster()?.is_some_and(|own| {
+        Ok(views.reader(Side::Destination, now).cluster()?.is_some_and(|own| {
             let is_same = match &newest.openshift_id {
                 Some(id) => own.openshift_id.as_ref() == Some(id),
                 None => own.root.meta.run.is_some(),
@@ -212,9 +214,12 @@ async fn is_source(connections: &mut Connections, newest: &Newest) -> Result<boo
         None => false,
     };
     step_loop::attempt(connections, "", |views, now| {
-        let here = views.site(Side::Destination, now);
-        let saved =
-            if is_open { views.site(Side::Source, now).record()?.identity.as_ref() } else { None };
+        let here = views.reader(Side::Destination, now);
+        let saved = if is_open {
+            views.reader(Side::Source, now).record()?.identity.as_ref()
+        } else {
+            None
+        };
         Ok(match saved {
             Some(site) => site == here.identity()?,
             // No recovery and no move has brought the cluster here.

@@ -10,10 +10,10 @@ use crate::runbooks::data::effect::some_of;
 use crate::runbooks::data::location::Location;
 use crate::runbooks::data::reason::Refusal;
 use crate::runbooks::data::view::object::{HYPERSHIFT, Object as _};
-use crate::runbooks::procedures::recover::context::Look;
+use crate::runbooks::procedures::recover::context::DecisionContext;
 use crate::runbooks::rules::addresses::node_ports;
 
-pub(super) fn of_cluster(Look { archive, .. }: Look<'_>) -> Decision<Claims> {
+pub(super) fn of_cluster(DecisionContext { archive, .. }: DecisionContext<'_>) -> Decision<Claims> {
     let ports = node_ports(archive)?.into_iter().map(|port| format!("node port {port}"));
     let names = archive.cluster()?.into_iter().flat_map(|found| found.addresses.routed_names());
     let exclusive = ports

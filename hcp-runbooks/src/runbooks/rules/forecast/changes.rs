@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use hcp_etcd::backup::Backup;
 
-use super::{Forecast, Stops};
-use crate::runbooks::data::decision::{Decision, Probe, Site, if_answered};
+use super::{Forecast, StopScope};
+use crate::runbooks::data::decision::{Decision, Probe, SideReader, if_answered};
 use crate::runbooks::data::effect::{every_one, some_of};
 use crate::runbooks::data::reason::Risk;
 use crate::runbooks::data::view::inventory::Inventory;
@@ -15,20 +15,20 @@ use crate::runbooks::rules::fitness::health;
 const LIVE_OBJECTS: &str = "the changes of volumes and Jobs since the backup";
 
 pub(super) fn check(
-    site: Site<'_>,
-    stops: Stops,
+    reader: SideReader<'_>,
+    scope: StopScope,
     backup: &Arc<Backup>,
     found: &mut Forecast,
 ) -> Decision {
-    if stops != Stops::Nothing && !has_known_origin(site, backup)? {
+    if scope != StopScope::Nothing && !has_known_origin(reader, backup)? {
         found.risks.push(Risk::OriginUnproven);
     }
-    let Some(saved) = found.checked("the objects in the backup", site.inventory(backup))? else {
+    let Some(saved) = found.checked("the objects in the backup", reader.inventory(backup))? else {
         // This check needs no room on the disk.
-        return site.probe(Probe::BackupIsIntact(backup.clone())).map(drop);
+        return reader.probe(Probe::BackupIsIntact(backup.clone())).map(drop);
     };
     // In an upgrade, the API servers get the wanted release before the history has it.
-    let mut releases = site.cluster()?.into_iter().flat_map(|cluster| {
+    let mut releases = reader.cluster()?.into_iter().flat_map(|cluster| {
         let installed = cluster.history.first().map(|newest| &newest.version);
         installed.into_iter().chain(&cluster.wanted_version)
     });
@@ -37,43 +37,43 @@ pub(super) fn check(
         let running = running.clone();
         found.risks.push(Risk::ReleaseDiffers { saved: some_of([saved]), running });
     }
-    if let Some(machines) = found.checked("the Machines", site.machines())? {
+    if let Some(machines) = found.checked("the Machines", reader.machines())? {
         compare_nodes(saved, machines, found);
     }
     // A recovery holds all machines until their nodes report, and has no older etcd to ask.
-    if stops == Stops::Nothing {
+    if scope == StopScope::Nothing {
         return Ok(());
     }
     if !found.newer_nodes.is_empty() {
-        if replaces_machines(site)? {
-            site.probe(Probe::MayHoldMachines)?;
+        if replaces_machines(reader)? {
+            reader.probe(Probe::MayHoldMachines)?;
         }
-        let remedy = if site.workloads()?.serves_api() && health(site)?.revision.is_some() {
+        let remedy = if reader.workloads()?.serves_api() && health(reader)?.revision.is_some() {
             "the restore keeps them from being replaced, and creates their Nodes again; their pods restart"
         } else {
             "the restore keeps them from being replaced; afterwards, restart their kubelets"
         };
         found.risks.push(Risk::NodesNewer { nodes: every_one(&found.newer_nodes), remedy });
     }
-    compare_objects(site, saved, found)
+    compare_objects(reader, saved, found)
 }
 
 /// Returns `false` if only its name in the store ties a backup to a cluster that has an id.
-fn has_known_origin(site: Site<'_>, backup: &Backup) -> Decision<bool> {
+fn has_known_origin(reader: SideReader<'_>, backup: &Backup) -> Decision<bool> {
     if backup.openshift_id.is_some()
-        || site.cluster()?.is_none_or(|cluster| cluster.openshift_id.is_none())
+        || reader.cluster()?.is_none_or(|cluster| cluster.openshift_id.is_none())
     {
         return Ok(true);
     }
-    let mut members = if_answered(site.etcd())?.into_iter().flat_map(|etcd| &etcd.members);
+    let mut members = if_answered(reader.etcd())?.into_iter().flat_map(|etcd| &etcd.members);
     Ok(members
         .any(|member| member.status.as_ref().is_ok_and(|own| own.cluster_id == backup.cluster_id)))
 }
 
 /// Returns `true` if a health check or the autoscaler deletes a machine whose Node is missing.
-pub(crate) fn replaces_machines(site: Site<'_>) -> Decision<bool> {
-    Ok(site.machines()?.iter().any(CapiObject::is_health_check)
-        || site.roots()?.pools.iter().any(|pool| pool.autoscaling_min.is_some()))
+pub(crate) fn replaces_machines(reader: SideReader<'_>) -> Decision<bool> {
+    Ok(reader.machines()?.iter().any(CapiObject::is_health_check)
+        || reader.roots()?.pools.iter().any(|pool| pool.autoscaling_min.is_some()))
 }
 
 fn compare_nodes(saved: &Inventory, machines: &[CapiObject], found: &mut Forecast) {
@@ -95,13 +95,13 @@ fn compare_nodes(saved: &Inventory, machines: &[CapiObject], found: &mut Forecas
     }
 }
 
-fn compare_objects(site: Site<'_>, saved: &Inventory, found: &mut Forecast) -> Decision {
-    if health(site)?.revision.is_none() {
+fn compare_objects(reader: SideReader<'_>, saved: &Inventory, found: &mut Forecast) -> Decision {
+    if health(reader)?.revision.is_none() {
         let cause = "etcd does not serve".to_owned();
         found.risks.push(Risk::NotChecked { what: LIVE_OBJECTS, cause });
         return Ok(());
     }
-    let Some(live) = found.checked(LIVE_OBJECTS, site.live_keys())? else { return Ok(()) };
+    let Some(live) = found.checked(LIVE_OBJECTS, reader.live_keys())? else { return Ok(()) };
     if live.nodes.is_empty() && live.volumes.is_empty() && !saved.nodes.is_empty() {
         // Everything would look deleted.
         let cause = "etcd has no Node and no volume, so it may have lost its data".to_owned();

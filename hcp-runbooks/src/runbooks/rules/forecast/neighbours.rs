@@ -2,17 +2,18 @@
 //!
 //! Health checks and the autoscaler act on missing Nodes, so `changes.rs` has them.
 
-use super::{Forecast, Stops};
-use crate::runbooks::data::decision::{Decision, Site};
+use super::{Forecast, StopScope};
+use crate::runbooks::data::decision::{Decision, SideReader};
 use crate::runbooks::data::effect::some_of;
 use crate::runbooks::data::reason::Risk;
 use crate::runbooks::data::view::object::Object as _;
 
-pub(super) fn check(site: Site<'_>, stops: Stops, found: &mut Forecast) -> Decision {
-    let roots = site.roots()?;
+pub(super) fn check(reader: SideReader<'_>, scope: StopScope, found: &mut Forecast) -> Decision {
+    let roots = reader.roots()?;
     let mut owners = Vec::new();
     // A move refuses such a cluster.
-    for owner in roots.all().filter_map(|root| root.owner).filter(|_| stops != Stops::ControlPlane)
+    for owner in
+        roots.all().filter_map(|root| root.owner).filter(|_| scope != StopScope::ControlPlane)
     {
         if owners.contains(&owner) {
             continue;
@@ -26,7 +27,10 @@ pub(super) fn check(site: Site<'_>, stops: Stops, found: &mut Forecast) -> Decis
     if cluster.is_rotating {
         found.risks.push(Risk::KeyRotates);
     }
-    if cluster.has_audit_webhook && site.workloads()?.serves_api() && !*site.stops_gracefully()? {
+    if cluster.has_audit_webhook
+        && reader.workloads()?.serves_api()
+        && !*reader.stops_gracefully()?
+    {
         found.risks.push(Risk::AuditEventsLost);
     }
     Ok(())

@@ -6,58 +6,58 @@ use hcp_etcd::internal::denial::Denial;
 use hcp_etcd::internal::references::MissingReference;
 use hcp_etcd::internal::scheduling::Consequence;
 
-use super::{Forecast, Stops};
-use crate::runbooks::data::decision::{Decision, Site, if_answered};
+use super::{Forecast, StopScope};
+use crate::runbooks::data::decision::{Decision, SideReader, if_answered};
 use crate::runbooks::data::effect::{joined, some_of};
 use crate::runbooks::data::reason::{Refusal, Risk, Unplaced};
 use crate::runbooks::data::view::placement::Overdraft;
 use crate::runbooks::data::view::workloads::Workload;
 use crate::runbooks::rules::placement;
 
-pub(super) fn check(site: Site<'_>, stops: Stops, found: &mut Forecast) -> Decision {
-    let workloads = site.workloads()?;
-    let is_restore = stops == Stops::EtcdAndServers;
+pub(super) fn check(reader: SideReader<'_>, scope: StopScope, found: &mut Forecast) -> Decision {
+    let workloads = reader.workloads()?;
+    let is_restore = scope == StopScope::EtcdAndServers;
     let stopped: Vec<_> = if is_restore {
         workloads.servers().into_iter().chain(workloads.etcd_workload()).collect()
     } else {
         workloads.others.iter().collect()
     };
     let pods: Vec<_> = stopped.iter().flat_map(|workload| &workload.pods).collect();
-    let sees_nodes = found.checked("the management nodes", site.management_nodes())?.is_some();
-    for (node, pods) in placement::silent_nodes(site, &pods)? {
-        found.refusals.push(Refusal::NodeSilent { side: site.side, node, pods });
+    let sees_nodes = found.checked("the management nodes", reader.management_nodes())?.is_some();
+    for (node, pods) in placement::silent_nodes(reader, &pods)? {
+        found.refusals.push(Refusal::NodeSilent { side: reader.side, node, pods });
     }
     for server in workloads.servers() {
-        match placement::of_server(site, server)? {
+        match placement::of_server(reader, server)? {
             Some(cause) if is_restore => found.refusals.push(cannot_start(&server.name, cause)),
             Some(cause) => found.risks.push(Risk::NoWayBack { name: server.name.clone(), cause }),
             None => {}
         }
     }
-    quotas(site, is_restore, found)?;
-    templates(site, &stopped, is_restore, found)?;
+    quotas(reader, is_restore, found)?;
+    templates(reader, &stopped, is_restore, found)?;
     let Some(etcd) = workloads.etcd_workload().filter(|_| is_restore) else { return Ok(()) };
-    references(site, found)?;
+    references(reader, found)?;
     if sees_nodes {
-        found.checked("the nodes of etcd's volumes", site.member_volumes())?;
+        found.checked("the nodes of etcd's volumes", reader.member_volumes())?;
         let lowest = pods.iter().map(|pod| pod.priority).min().unwrap_or(0);
-        let waiting = found.checked("the room on the nodes", site.waiting_pods())?;
+        let waiting = found.checked("the room on the nodes", reader.waiting_pods())?;
         let rivals = waiting.into_iter().flatten().filter(|pod| pod.priority >= lowest);
         let pods = some_of(rivals.map(|pod| &pod.name));
         found.risks.extend((!pods.is_empty()).then_some(Risk::RoomContested { pods }));
     }
-    members(site, etcd, found)
+    members(reader, etcd, found)
 }
 
 /// Checks that the templates have made working pods, and that admission still accepts these pods.
 fn templates(
-    site: Site<'_>,
+    reader: SideReader<'_>,
     stopped: &[&Workload],
     is_restore: bool,
     found: &mut Forecast,
 ) -> Decision {
-    let workloads = site.workloads()?;
-    let would_harm = || -> Decision<bool> { Ok(is_restore && serves(site)?) };
+    let workloads = reader.workloads()?;
+    let would_harm = || -> Decision<bool> { Ok(is_restore && serves(reader)?) };
     // A move refuses every rollout, and `etcd_can_restart` judges the rollout of etcd.
     for server in workloads
         .servers()
@@ -67,7 +67,7 @@ fn templates(
         let name = server.name.clone();
         if would_harm()? {
             found.refusals.push(Refusal::WorkloadRollsOut {
-                side: site.side,
+                side: reader.side,
                 kind: server.kind,
                 name,
             });
@@ -75,7 +75,8 @@ fn templates(
             found.risks.push(Risk::TemplateUnproven { name });
         }
     }
-    let denials = found.checked("the admission of new pods", site.denials())?.into_iter().flatten();
+    let denials =
+        found.checked("the admission of new pods", reader.denials())?.into_iter().flatten();
     let is_stopped = |denial: &&Denial| stopped.iter().any(|it| it.name == denial.workload);
     for Denial { workload: name, answer, is_proof } in
         one_for_each_policy(denials.filter(is_stopped))
@@ -85,7 +86,7 @@ fn templates(
         } else if would_harm()? {
             found.refusals.push(Refusal::PodsDenied { name, answer });
         } else {
-            found.risks.push(Risk::StartDenied { side: site.side, name, answer });
+            found.risks.push(Risk::StartDenied { side: reader.side, name, answer });
         }
     }
     Ok(())
@@ -120,20 +121,20 @@ fn policy(answer: &str) -> &str {
 }
 
 /// The pods stay ready for a while after etcd has lost its quorum, so etcd itself is asked, too.
-fn serves(site: Site<'_>) -> Decision<bool> {
-    let workloads = site.workloads()?;
+fn serves(reader: SideReader<'_>) -> Decision<bool> {
+    let workloads = reader.workloads()?;
     let has_quorum = workloads.etcd_workload().is_some_and(|etcd| etcd.ready > etcd.replicas / 2);
     Ok(workloads.serves_api()
         && has_quorum
-        && if_answered(site.etcd())?.is_none_or(|etcd| etcd.health.revision.is_some()))
+        && if_answered(reader.etcd())?.is_none_or(|etcd| etcd.health.revision.is_some()))
 }
 
-fn references(site: Site<'_>, found: &mut Forecast) -> Decision {
+fn references(reader: SideReader<'_>, found: &mut Forecast) -> Decision {
     let missing =
-        found.checked("the Secrets and ConfigMaps of new pods", site.missing_references())?;
+        found.checked("the Secrets and ConfigMaps of new pods", reader.missing_references())?;
     let remedy = MissingReference::REMEDY;
     for (name, cause) in missing.into_iter().flatten().cloned() {
-        if serves(site)? {
+        if serves(reader)? {
             found.refusals.push(Refusal::ReferenceMissing { name, cause, remedy });
         } else {
             found.risks.push(Risk::StartLacksReference { name, cause, remedy });
@@ -142,9 +143,9 @@ fn references(site: Site<'_>, found: &mut Forecast) -> Decision {
     Ok(())
 }
 
-fn members(site: Site<'_>, etcd: &Workload, found: &mut Forecast) -> Decision {
-    let unplaced = placement::unplaced_members(site)?;
-    let count = site.workloads()?.etcd.as_ref().and_then(|set| set.members);
+fn members(reader: SideReader<'_>, etcd: &Workload, found: &mut Forecast) -> Decision {
+    let unplaced = placement::unplaced_members(reader)?;
+    let count = reader.workloads()?.etcd.as_ref().and_then(|set| set.members);
     let count = count.unwrap_or(etcd.replicas);
     let has_majority = i32::try_from(2 * unplaced.len()).is_ok_and(|absent| absent < count);
     let has_quorum = etcd.ready > count / 2;
@@ -165,8 +166,8 @@ fn members(site: Site<'_>, etcd: &Workload, found: &mut Forecast) -> Decision {
     Ok(())
 }
 
-fn quotas(site: Site<'_>, is_restore: bool, found: &mut Forecast) -> Decision {
-    for overdraft in found.checked("the quotas", site.overdrafts())?.into_iter().flatten() {
+fn quotas(reader: SideReader<'_>, is_restore: bool, found: &mut Forecast) -> Decision {
+    for overdraft in found.checked("the quotas", reader.overdrafts())?.into_iter().flatten() {
         let Overdraft { quota, resource, used, hard, is_scoped } = overdraft.clone();
         if is_restore && !is_scoped {
             found.refusals.push(Refusal::QuotaExceeded { quota, resource, used, hard });

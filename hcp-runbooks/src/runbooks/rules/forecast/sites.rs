@@ -4,7 +4,7 @@
 
 use hcp_core::platform::PlatformType;
 
-use super::{Forecast, Stops};
+use super::{Forecast, StopScope};
 use crate::runbooks::data::decision::{Decision, Probe};
 use crate::runbooks::data::effect::some_of;
 use crate::runbooks::data::reason::{Refusal, Risk};
@@ -18,13 +18,13 @@ use crate::runbooks::rules::{dns, placement};
 
 const FLAGS: &str = "the mirrors and other flags of the two operators";
 
-pub(crate) fn compare_sites(sides: Sides<'_>, stops: Stops) -> Decision<Forecast> {
+pub(crate) fn compare_sites(sides: Sides<'_>, scope: StopScope) -> Decision<Forecast> {
     let Sides { source, destination, .. } = sides;
     let mut found = Forecast::default();
     let (Some(cluster), Some(etcd)) = (source.cluster()?, &source.workloads()?.etcd) else {
         return Ok(found);
     };
-    let is_move = stops == Stops::ControlPlane;
+    let is_move = scope == StopScope::ControlPlane;
     let both = source.record().and_then(|old| Ok([old, destination.record()?]));
     if let Some([old, new]) = found.checked(FLAGS, both)? {
         mirrors(sides, [old, new], etcd, is_move, &mut found)?;

@@ -67,28 +67,28 @@ impl MoveCluster {
     /// Chooses the way of the backup to the members. The default is [`Delivery::Auto`].
     #[must_use]
     pub const fn with_delivery(mut self, delivery: Delivery) -> Self {
-        self.shell.connections.options.delivery = delivery;
+        self.plan_state.connections.options.delivery = delivery;
         self
     }
 
     /// Sets the certificate authority of the store, in PEM, if the members download the backup and do not trust it.
     #[must_use]
     pub fn with_ca(mut self, pem: impl Into<String>) -> Self {
-        self.shell.connections.options.store_ca = Some(pem.into());
+        self.plan_state.connections.options.store_ca = Some(pem.into());
         self
     }
 
     /// Chooses the way to the members of etcd for `run` and `undo`. The default, which `plan` always uses, is [`Access::Auto`].
     #[must_use]
     pub const fn with_access(mut self, access: Access) -> Self {
-        self.shell.connections.options.access = access;
+        self.plan_state.connections.options.access = access;
         self
     }
 
     /// Leaves out the [trial pod](crate::runbooks) and the trial cluster, for example if a policy forbids them. A fault then shows only when the API is down.
     #[must_use]
     pub const fn skipping_trial(mut self) -> Self {
-        self.shell.connections.options.skip_trial = true;
+        self.plan_state.connections.options.skip_trial = true;
         self
     }
 
@@ -101,7 +101,7 @@ impl MoveCluster {
         note = "give the store recipients: the move then takes whole backups, which a recovery reads"
     )]
     pub fn with_bundle(mut self, bundle: Bundle) -> Self {
-        self.shell.connections.bundle = Some(bundle);
+        self.plan_state.connections.bundle = Some(bundle);
         self
     }
 
@@ -151,13 +151,13 @@ impl MoveCluster {
     /// Returns `true` if the plan resumes an unfinished move or undo.
     #[must_use]
     pub const fn is_continued(&self) -> bool {
-        self.shell.is_continued
+        self.plan_state.is_continued
     }
 
     /// Returns the steps that the plan prints: those of the move, or of an undo that has begun.
     #[must_use]
     pub fn steps(&self) -> Steps {
-        self.shell.state.listing()
+        self.plan_state.state.listing()
     }
 
     /// Returns the steps that [`undo`](Self::undo) would take now. Changes nothing.

@@ -15,7 +15,7 @@ use crate::runbooks::data::result::RunResult;
 use crate::runbooks::data::steps::{Direction, Progress, RunState as _, Steps};
 use crate::runbooks::engine::driver::{self, drive};
 use crate::runbooks::procedures::recover::context::SilentNodes;
-use crate::runbooks::tasks::backup_selector::Wanted;
+use crate::runbooks::tasks::backup_selector::BackupSelector;
 use crate::runbooks::tasks::recover::{RecoverCluster, SourceIsOff};
 
 impl RecoverCluster {
@@ -34,7 +34,7 @@ impl RecoverCluster {
     ) -> Result<Self, Stopped> {
         let location = Location::parse(cluster).map_err(Stopped::bad_name)?;
         let connections = Connections::to_recover(destination, location.clone(), store);
-        Self::find(connections, Wanted::named(backup))
+        Self::find(connections, BackupSelector::named(backup))
             .boxed()
             .await
             .map_err(|fault| fault.describe(&location))
@@ -51,41 +51,41 @@ impl RecoverCluster {
     /// Chooses the way of the backup to the members. The default is [`Delivery::Auto`].
     #[must_use]
     pub const fn with_delivery(mut self, delivery: Delivery) -> Self {
-        self.shell.connections.options.delivery = delivery;
+        self.plan_state.connections.options.delivery = delivery;
         self
     }
 
     /// Sets the certificate authority of the store, in PEM, for [`Delivery::PresignedUrl`].
     #[must_use]
     pub fn with_ca(mut self, pem: impl Into<String>) -> Self {
-        self.shell.connections.options.store_ca = Some(pem.into());
+        self.plan_state.connections.options.store_ca = Some(pem.into());
         self
     }
 
     /// Chooses the way to the members of etcd. The default is [`Access::Auto`].
     #[must_use]
     pub const fn with_access(mut self, access: Access) -> Self {
-        self.shell.connections.options.access = access;
+        self.plan_state.connections.options.access = access;
         self
     }
 
     /// Leaves out the [trial pod](crate::runbooks), for example if a policy forbids it.
     #[must_use]
     pub const fn skipping_trial(mut self) -> Self {
-        self.shell.connections.options.skip_trial = true;
+        self.plan_state.connections.options.skip_trial = true;
         self
     }
 
     /// Returns `true` if the plan resumes an unfinished recovery or undo.
     #[must_use]
     pub const fn is_continued(&self) -> bool {
-        self.shell.is_continued
+        self.plan_state.is_continued
     }
 
     /// Returns the steps that the plan prints: those of the recovery, or of an undo that has begun.
     #[must_use]
     pub fn steps(&self) -> Steps {
-        self.shell.state.listing()
+        self.plan_state.state.listing()
     }
 
     /// Returns the steps that [`undo`](Self::undo) would take now. Changes nothing.

@@ -13,10 +13,10 @@ use crate::runbooks::data::error::{RunbookError, Stopped};
 use crate::runbooks::data::location::Location;
 use crate::runbooks::data::steps::{Direction, Progress, RunState as _, Steps};
 use crate::runbooks::engine::driver::{self, drive};
-use crate::runbooks::procedures::restore::plan::Unfinished;
+use crate::runbooks::procedures::restore::plan::ResumeMode;
 use crate::runbooks::procedures::restore::state::Phase;
-use crate::runbooks::procedures::restore::table::{Step, Way};
-use crate::runbooks::tasks::backup_selector::Wanted;
+use crate::runbooks::procedures::restore::table::{RestoreStrategy, Step};
+use crate::runbooks::tasks::backup_selector::BackupSelector;
 use crate::runbooks::tasks::restore::RestoreInPlace;
 
 impl RestoreInPlace {
@@ -51,7 +51,7 @@ impl RestoreInPlace {
     ) -> Result<Self, Stopped> {
         let location = Location::parse(cluster).map_err(Stopped::bad_name)?;
         let connections = Connections::new(&[client], location, store);
-        Self::find(connections, Wanted::named(backup), Unfinished::Continue).boxed().await
+        Self::find(connections, BackupSelector::named(backup), ResumeMode::Continue).boxed().await
     }
 
     /// Plans a new restore in place of one that can neither be finished nor undone, for example because somebody has deleted the
@@ -83,27 +83,27 @@ impl RestoreInPlace {
     ) -> Result<Self, Stopped> {
         let location = Location::parse(cluster).map_err(Stopped::bad_name)?;
         let connections = Connections::new(&[client], location, store);
-        Self::find(connections, Wanted::named(backup), Unfinished::Replace).boxed().await
+        Self::find(connections, BackupSelector::named(backup), ResumeMode::Replace).boxed().await
     }
 
     /// Chooses the way of the backup to the members. The default is [`Delivery::Auto`].
     #[must_use]
     pub const fn with_delivery(mut self, delivery: Delivery) -> Self {
-        self.shell.connections.options.delivery = delivery;
+        self.plan_state.connections.options.delivery = delivery;
         self
     }
 
     /// Sets the certificate authority of the store, in PEM, if the members download the backup and do not trust it.
     #[must_use]
     pub fn with_ca(mut self, pem: impl Into<String>) -> Self {
-        self.shell.connections.options.store_ca = Some(pem.into());
+        self.plan_state.connections.options.store_ca = Some(pem.into());
         self
     }
 
     /// Chooses the way to the members of etcd for `run` and `undo`. The default, which `plan` always uses, is [`Access::Auto`].
     #[must_use]
     pub const fn with_access(mut self, access: Access) -> Self {
-        self.shell.connections.options.access = access;
+        self.plan_state.connections.options.access = access;
         self
     }
 
@@ -111,9 +111,9 @@ impl RestoreInPlace {
     /// The outage is longer then, and a fault on the way of the data shows only when the API is down.
     #[must_use]
     pub const fn skipping_trial(mut self) -> Self {
-        self.shell.connections.options.skip_trial = true;
-        if matches!(self.shell.state.phase, Phase::Forward(Step::Pause)) {
-            self.shell.state.way = Way::Script;
+        self.plan_state.connections.options.skip_trial = true;
+        if matches!(self.plan_state.state.phase, Phase::Forward(Step::Pause)) {
+            self.plan_state.state.strategy = RestoreStrategy::Script;
         }
         self
     }
@@ -124,13 +124,13 @@ impl RestoreInPlace {
     /// itself, such as a Job, needs [`restore`](crate::runbooks::restore()) with a key.
     #[must_use]
     pub const fn is_continued(&self) -> bool {
-        self.shell.is_continued
+        self.plan_state.is_continued
     }
 
     /// Returns the steps that the plan prints: those of the restore, or of an undo that has begun.
     #[must_use]
     pub fn steps(&self) -> Steps {
-        self.shell.state.listing()
+        self.plan_state.state.listing()
     }
 
     /// Returns the steps that [`undo`](Self::undo) would take now. Changes nothing. The steps that

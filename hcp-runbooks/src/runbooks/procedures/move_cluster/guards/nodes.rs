@@ -6,63 +6,66 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::expected::has_cluster;
-use crate::runbooks::data::decision::{Decision, Site, wait};
+use crate::runbooks::data::decision::{Decision, SideReader, wait};
 use crate::runbooks::data::reason::Wait;
 use crate::runbooks::data::steps::RunState as _;
 use crate::runbooks::data::view::machines::CapiObject;
 use crate::runbooks::data::view::object::Object as _;
 use crate::runbooks::data::view::roots::{Availability, Pool, Root};
-use crate::runbooks::procedures::move_cluster::context::{Look, wanted_nodes};
+use crate::runbooks::procedures::move_cluster::context::{DecisionContext, wanted_nodes};
 use crate::runbooks::rules::fitness::is_available;
 
 /// Waits until the side that stays serves the cluster and its nodes.
-pub(crate) fn are_served(look: Look<'_>) -> Decision {
-    let site = look.staying();
-    if !look.state.is_undo() {
-        has_all_deployments(look)?;
+pub(crate) fn are_served(context: DecisionContext<'_>) -> Decision {
+    let reader = context.staying();
+    if !context.state.is_undo() {
+        has_all_deployments(context)?;
     }
-    if *site.operator_is_down()? {
-        return wait(Wait::OperatorNotReady { side: site.side });
+    if *reader.operator_is_down()? {
+        return wait(Wait::OperatorNotReady { side: reader.side });
     }
-    for pool in &site.roots()?.pools {
+    for pool in &reader.roots()?.pools {
         // The pause of a pool without nodes does no harm.
-        if pool.ready_nodes > 0 || look.state.before.nodes.get(&pool.id().name) > Some(&0) {
-            is_unpaused(look, site, &pool.root)?;
+        if pool.ready_nodes > 0 || context.state.before.nodes.get(&pool.id().name) > Some(&0) {
+            is_unpaused(context, reader, &pool.root)?;
         }
     }
-    if let Some(cluster) = site.cluster()? {
-        is_unpaused(look, site, &cluster.root)?;
+    if let Some(cluster) = reader.cluster()? {
+        is_unpaused(context, reader, &cluster.root)?;
     }
-    have_arrived(look, site)?;
-    api_is_available(look, site)
+    have_arrived(context, reader)?;
+    api_is_available(context, reader)
 }
 
 /// Waits until the API of the hosted cluster serves from a side.
-pub(crate) fn api_is_available(look: Look<'_>, site: Site<'_>) -> Decision {
-    has_cluster(look, site)?;
+pub(crate) fn api_is_available(context: DecisionContext<'_>, reader: SideReader<'_>) -> Decision {
+    has_cluster(context, reader)?;
     if let Some(cluster) =
-        site.cluster()?.filter(|cluster| cluster.availability != Availability::Available)
+        reader.cluster()?.filter(|cluster| cluster.availability != Availability::Available)
     {
-        is_unpaused(look, site, &cluster.root)?;
+        is_unpaused(context, reader, &cluster.root)?;
     }
-    is_available(site)
+    is_available(reader)
 }
 
-fn is_unpaused(look: Look<'_>, site: Site<'_>, root: &Root) -> Decision {
-    if !root.is_paused_by_other(look.run(), site.now) {
+fn is_unpaused(context: DecisionContext<'_>, reader: SideReader<'_>, root: &Root) -> Decision {
+    if !root.is_paused_by_other(context.run(), reader.now) {
         return Ok(());
     }
     let until = root.paused_until.clone().unwrap_or_default();
-    wait(Wait::PausedByPerson { side: site.side, name: root.id().name.clone(), until })
+    wait(Wait::PausedByPerson { side: reader.side, name: root.id().name.clone(), until })
 }
 
 /// Waits for each Deployment that has worked on the source.
-fn has_all_deployments(look: Look<'_>) -> Decision {
-    for name in &look.state.before.working {
+fn has_all_deployments(context: DecisionContext<'_>) -> Decision {
+    for name in &context.state.before.working {
         // The operator that would remove a finalizer on the source is stopped.
-        let is_needed =
-            look.source.workloads()?.deployment(name).is_some_and(|original| !original.is_deleted);
-        let copy = look.destination.workloads()?.deployment(name);
+        let is_needed = context
+            .source
+            .workloads()?
+            .deployment(name)
+            .is_some_and(|original| !original.is_deleted);
+        let copy = context.destination.workloads()?.deployment(name);
         if is_needed && copy.is_none_or(|copy| copy.stopped_replicas.is_some()) {
             return wait(Wait::DeploymentMissing { name: name.clone() });
         }
@@ -70,22 +73,24 @@ fn has_all_deployments(look: Look<'_>) -> Decision {
     Ok(())
 }
 
-fn have_arrived(look: Look<'_>, site: Site<'_>) -> Decision {
-    let pools = &site.roots()?.pools;
-    let machines: Vec<_> = site.machines()?.iter().filter(|object| object.is_machine()).collect();
-    let is_chosen = !look.choices.expected_nodes.is_empty();
+fn have_arrived(context: DecisionContext<'_>, reader: SideReader<'_>) -> Decision {
+    let pools = &reader.roots()?.pools;
+    let machines: Vec<_> = reader.machines()?.iter().filter(|object| object.is_machine()).collect();
+    let is_chosen = !context.choices.expected_nodes.is_empty();
     if let Some((short, wanted)) =
-        lacks_nodes(&wanted_nodes(look.choices, look.state), is_chosen, pools, machines.len())
+        lacks_nodes(&wanted_nodes(context.choices, context.state), is_chosen, pools, machines.len())
     {
         let pool = short.id().name.clone();
         return wait(match short.blocked_by.clone() {
-            Some(condition) => Wait::NodesUncounted { side: site.side, pool, condition },
-            None => Wait::NodesMissing { side: site.side, pool, ready: short.ready_nodes, wanted },
+            Some(condition) => Wait::NodesUncounted { side: reader.side, pool, condition },
+            None => {
+                Wait::NodesMissing { side: reader.side, pool, ready: short.ready_nodes, wanted }
+            }
         });
     }
-    match first_silent(&machines, site.live_nodes()?, ready_nodes(pools)) {
+    match first_silent(&machines, reader.live_nodes()?, ready_nodes(pools)) {
         Some(machine) => {
-            wait(Wait::HeartbeatMissing { side: site.side, machine: machine.id().name.clone() })
+            wait(Wait::HeartbeatMissing { side: reader.side, machine: machine.id().name.clone() })
         }
         None => Ok(()),
     }

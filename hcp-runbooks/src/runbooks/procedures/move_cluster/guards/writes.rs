@@ -4,15 +4,15 @@
 //! pod that was deleted with `--force`.
 
 use super::ownership::{has_started, own_copy, own_namespace};
-use crate::runbooks::data::decision::{Decision, Site, if_answered, refuse, wait};
+use crate::runbooks::data::decision::{Decision, SideReader, if_answered, refuse, wait};
 use crate::runbooks::data::reason::{Refusal, Remedy, Wait};
 use crate::runbooks::data::steps::RunState as _;
-use crate::runbooks::procedures::move_cluster::context::Look;
+use crate::runbooks::procedures::move_cluster::context::DecisionContext;
 use crate::runbooks::procedures::move_cluster::phase::{DataChoice, Route};
 use crate::runbooks::procedures::move_cluster::state::start_of;
 use crate::runbooks::procedures::move_cluster::table::Step;
 use crate::runbooks::rules::fitness::health;
-use crate::runbooks::rules::refill::etcd_set;
+use crate::runbooks::rules::member_restore::etcd_set;
 
 /// The sign of writes in an etcd that cannot be asked.
 const API_WAS_STARTED: &str = "an API server was started, and etcd cannot tell what it wrote";
@@ -75,19 +75,19 @@ const fn choice(
 }
 
 /// Returns the data with which the source must start. Refuses if every choice loses writes.
-pub(crate) fn choose(look: Look<'_>) -> Decision<DataChoice> {
-    let destination = destination_during_undo(look)?;
-    let otherwise = choice_without_new_writes(look)?;
+pub(crate) fn choose(context: DecisionContext<'_>) -> Decision<DataChoice> {
+    let destination = destination_during_undo(context)?;
+    let otherwise = choice_without_new_writes(context)?;
     let needs_refill = otherwise == DataChoice::Saved;
     let write = if needs_refill || destination == Destination::Written {
-        on_source(look, Question::Interim)?
+        on_source(context, Question::Interim)?
     } else {
         None
     };
     let source = if write.is_some() {
         Source::Written
     } else if needs_refill
-        && (look.state.backups.source_is_replaced || etcd_set(look.source)?.has_script)
+        && (context.state.backups.source_is_replaced || etcd_set(context.source)?.has_script)
     {
         Source::Replaced
     } else {
@@ -96,7 +96,7 @@ pub(crate) fn choose(look: Look<'_>) -> Decision<DataChoice> {
     if let Some(choice) = choice(source, destination, otherwise) {
         return Ok(choice);
     }
-    let remedy = if look.state.phase.has_undone(Step::StartSource) {
+    let remedy = if context.state.phase.has_undone(Step::StartSource) {
         Remedy::SaveAndGiveUpDestination
     } else {
         Remedy::GiveUpEither
@@ -104,25 +104,27 @@ pub(crate) fn choose(look: Look<'_>) -> Decision<DataChoice> {
     refuse(Refusal::WritesOnBothSides { write: write.unwrap_or_default().to_owned(), remedy })
 }
 
-fn destination_during_undo(look: Look<'_>) -> Decision<Destination> {
-    let phase = look.state.phase;
-    if look.state.destination_is_given_up {
+fn destination_during_undo(context: DecisionContext<'_>) -> Decision<Destination> {
+    let phase = context.state.phase;
+    if context.state.destination_is_given_up {
         return Ok(Destination::GivenUp);
     }
     let write = match phase.step() {
-        Step::RemoveDestination if !phase.is_early_undo() => on_destination(look, Question::Final)?,
+        Step::RemoveDestination if !phase.is_early_undo() => {
+            on_destination(context, Question::Final)?
+        }
         Step::StopDestination | Step::BackUpDestination | Step::RemoveDestination => {
-            on_destination(look, Question::Interim)?
+            on_destination(context, Question::Interim)?
         }
         // The source does not wait for a dead destination. The last step looks again.
         _ if phase.is_early_undo() || phase.has_undone(Step::StartSource) => None,
-        _ => if_answered(on_destination(look, Question::Interim))?.flatten(),
+        _ => if_answered(on_destination(context, Question::Interim))?.flatten(),
     };
     Ok(if write.is_some() { Destination::Written } else { Destination::Unchanged })
 }
 
-fn choice_without_new_writes(look: Look<'_>) -> Decision<DataChoice> {
-    let Look { state, source, .. } = look;
+fn choice_without_new_writes(context: DecisionContext<'_>) -> Decision<DataChoice> {
+    let DecisionContext { state, source, .. } = context;
     let Some(returned) = &state.backups.returned else { return Ok(DataChoice::Keep) };
     let keeps_data = state.phase.route() == Some(Route::OwnData);
     if keeps_data && state.phase.has_undone(Step::StartSource) {
@@ -133,7 +135,7 @@ fn choice_without_new_writes(look: Look<'_>) -> Decision<DataChoice> {
         return Ok(DataChoice::Saved);
     }
     // If an API server has run on these data, an earlier undo has put them in place.
-    let has_served = source.workloads()?.api_generation() != state.stops.source;
+    let has_served = source.workloads()?.api_generation() != state.stop_generations.source;
     Ok(if keeps_data && has_served && !etcd_set(source)?.has_script {
         DataChoice::Keep
     } else {
@@ -142,25 +144,25 @@ fn choice_without_new_writes(look: Look<'_>) -> Decision<DataChoice> {
 }
 
 /// Refuses if the undo would now lose the newest writes. Only its first step can change the route.
-pub(crate) fn route_holds(look: Look<'_>) -> Decision {
-    let phase = look.state.phase;
-    if phase.following(choose(look)?) == phase || phase.step() == Step::StopDestination {
+pub(crate) fn route_holds(context: DecisionContext<'_>) -> Decision {
+    let phase = context.state.phase;
+    if phase.following(choose(context)?) == phase || phase.step() == Step::StopDestination {
         return Ok(());
     }
     refuse(Refusal::WritesDuringUndo)
 }
 
 /// Refuses to go forward with `step` if the source has writes that the destination lacks.
-pub(crate) fn none_is_late(look: Look<'_>, step: Step) -> Decision {
+pub(crate) fn none_is_late(context: DecisionContext<'_>, step: Step) -> Decision {
     let is_final =
-        matches!(step, Step::StartCluster | Step::RemoveSource) && !source_is_left_down(look)?;
+        matches!(step, Step::StartCluster | Step::RemoveSource) && !source_is_left_down(context)?;
     let question = if is_final { Question::Final } else { Question::Interim };
-    let Some(write) = on_source(look, question)?.map(str::to_owned) else { return Ok(()) };
+    let Some(write) = on_source(context, question)?.map(str::to_owned) else { return Ok(()) };
     let remedy = if step == Step::RemoveSource {
         Remedy::SaveAndGiveUpSource
-    } else if look.state.is_undo() {
+    } else if context.state.is_undo() {
         Remedy::FinishUndoOrGiveUpSource
-    } else if source_has_all_writes(look)? {
+    } else if source_has_all_writes(context)? {
         return refuse(Refusal::LateWrites { write });
     } else {
         Remedy::GiveUpEither
@@ -169,20 +171,20 @@ pub(crate) fn none_is_late(look: Look<'_>, step: Step) -> Decision {
 }
 
 /// Returns `true` if the destination certainly has no write that the source lacks.
-fn source_has_all_writes(look: Look<'_>) -> Decision<bool> {
+fn source_has_all_writes(context: DecisionContext<'_>) -> Decision<bool> {
     // An undo may have been abandoned before or after it gave its backup to the source.
-    if let Some(returned) = &look.state.backups.returned
-        && health(look.source)?.revision < Some(start_of(returned))
+    if let Some(returned) = &context.state.backups.returned
+        && health(context.source)?.revision < Some(start_of(returned))
     {
         return Ok(false);
     }
-    Ok(if_answered(on_destination(look, Question::Interim))? == Some(None))
+    Ok(if_answered(on_destination(context, Question::Interim))? == Some(None))
 }
 
 /// Returns `true` if an abandoned undo has left etcd on the source down. Only an undo starts it.
-pub(crate) fn source_is_left_down(look: Look<'_>) -> Decision<bool> {
-    Ok(look.state.backups.returned.is_some()
-        && look
+pub(crate) fn source_is_left_down(context: DecisionContext<'_>) -> Decision<bool> {
+    Ok(context.state.backups.returned.is_some()
+        && context
             .source
             .workloads()?
             .etcd
@@ -192,23 +194,24 @@ pub(crate) fn source_is_left_down(look: Look<'_>) -> Decision<bool> {
 
 /// Returns the generation of the source's API server that counts as stopped. An annotation also
 /// changes the generation, so this is the present one if etcd shows no new write.
-pub(crate) fn stop_of_source(look: Look<'_>) -> Decision<Option<i64>> {
-    let history = history(look, look.source, &look.state.backups.of_source(), Question::Interim)?;
+pub(crate) fn stop_of_source(context: DecisionContext<'_>) -> Decision<Option<i64>> {
+    let history =
+        history(context, context.source, &context.state.backups.of_source(), Question::Interim)?;
     Ok(if history == History::Read(None) {
-        look.source.workloads()?.api_generation()
+        context.source.workloads()?.api_generation()
     } else {
-        look.state.stops.source
+        context.state.stop_generations.source
     })
 }
 
 /// Returns a sign of writes on the source that the destination lacks.
-fn on_source(look: Look<'_>, question: Question) -> Decision<Option<&str>> {
-    let Look { state, source, .. } = look;
-    let is_given_up = look.choices.give_up_source && !state.phase.has_undone(Step::StartSource);
+fn on_source(context: DecisionContext<'_>, question: Question) -> Decision<Option<&str>> {
+    let DecisionContext { state, source, .. } = context;
+    let is_given_up = context.choices.give_up_source && !state.phase.has_undone(Step::StartSource);
     if state.backups.handover().is_none() || is_given_up {
         return Ok(None);
     }
-    match history(look, source, &state.backups.of_source(), question)? {
+    match history(context, source, &state.backups.of_source(), question)? {
         History::Read(write) => Ok(write),
         History::Hidden => {
             wait(Wait::HistoryHidden { side: source.side, remedy: Remedy::GiveUpSource })
@@ -217,7 +220,7 @@ fn on_source(look: Look<'_>, question: Question) -> Decision<Option<&str>> {
             let was_started = source
                 .workloads()?
                 .api_generation()
-                .is_some_and(|now| Some(now) != state.stops.source);
+                .is_some_and(|now| Some(now) != state.stop_generations.source);
             // With the script, etcd cannot start with its old data.
             let has_served =
                 was_started && (state.backups.refills.is_empty() || !etcd_set(source)?.has_script);
@@ -227,20 +230,20 @@ fn on_source(look: Look<'_>, question: Question) -> Decision<Option<&str>> {
 }
 
 /// Returns a sign of writes on the destination that no backup has.
-fn on_destination(look: Look<'_>, question: Question) -> Decision<Option<&str>> {
-    let Look { state, destination, .. } = look;
+fn on_destination(context: DecisionContext<'_>, question: Question) -> Decision<Option<&str>> {
+    let DecisionContext { state, destination, .. } = context;
     let Some(known) = state.backups.of_destination() else { return Ok(None) };
-    if own_namespace(look)?.is_none() && own_copy(look)?.is_none() {
+    if own_namespace(context)?.is_none() && own_copy(context)?.is_none() {
         return Ok(None);
     }
     let has_started = has_started(destination)?;
-    match history(look, destination, &[known], question)? {
+    match history(context, destination, &[known], question)? {
         History::Read(write) => Ok(write),
         History::Hidden if has_started => {
             wait(Wait::HistoryHidden { side: destination.side, remedy: Remedy::GiveUpDestination })
         }
         History::Hidden | History::Unavailable => {
-            let has_served = match state.stops.destination {
+            let has_served = match state.stop_generations.destination {
                 Some(then) => {
                     destination.workloads()?.api_generation().is_some_and(|now| now != then)
                 }
@@ -254,17 +257,17 @@ fn on_destination(look: Look<'_>, question: Question) -> Decision<Option<&str>> 
 
 /// Asks etcd for the first write after the highest `known` revision that it has reached.
 fn history<'a>(
-    look: Look<'_>,
-    site: Site<'a>,
+    context: DecisionContext<'_>,
+    reader: SideReader<'a>,
     known: &[u64],
     question: Question,
 ) -> Decision<History<'a>> {
     // The pods are read first. So if a guard finds them ended, the history has all their writes.
-    let etcd = site.workloads()?.etcd_workload().filter(|etcd| etcd.replicas > 0);
+    let etcd = reader.workloads()?.etcd_workload().filter(|etcd| etcd.replicas > 0);
     if let Some(etcd) = etcd {
-        if let Some(now) = health(site)?.revision {
+        if let Some(now) = health(reader)?.revision {
             return Ok(match known.iter().filter(|known| **known <= now).max() {
-                Some(known) => History::Read(site.write_after(*known)?),
+                Some(known) => History::Read(reader.write_after(*known)?),
                 None => History::Unavailable,
             });
         } else if etcd.ready > etcd.replicas / 2 {
@@ -272,8 +275,8 @@ fn history<'a>(
         }
     }
     let may_have_writes = question == Question::Final
-        && !site.claims()?.is_empty()
-        && !look.is_being_removed(site)?;
+        && !reader.claims()?.is_empty()
+        && !context.is_being_removed(reader)?;
     Ok(if may_have_writes { History::Hidden } else { History::Unavailable })
 }
 

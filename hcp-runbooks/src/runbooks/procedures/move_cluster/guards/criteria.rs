@@ -6,7 +6,7 @@ use crate::runbooks::data::view::workloads::ETCD;
 use crate::runbooks::procedures::move_cluster::phase::Route;
 use crate::runbooks::procedures::move_cluster::state::{Backups, MoveState, start_of};
 use crate::runbooks::procedures::move_cluster::table::Step;
-use crate::runbooks::rules::fitness::{ESSENTIAL, Needs};
+use crate::runbooks::rules::fitness::{ESSENTIAL, ReadinessCriteria};
 
 /// The work that a step entrusts to the side that stays.
 #[derive(Clone, Copy, PartialEq)]
@@ -30,7 +30,7 @@ pub(crate) const fn trust(state: &MoveState, step: Step) -> Trust {
 }
 
 /// Returns the state that the control plane must have before this step.
-pub(crate) fn of_step(state: &MoveState, step: Step) -> Needs<'_> {
+pub(crate) fn of_step(state: &MoveState, step: Step) -> ReadinessCriteria<'_> {
     let Backups { trial, returned, .. } = &state.backups;
     let last = state.backups.handover();
     let (revision, members) = match state.phase.route() {
@@ -46,8 +46,8 @@ pub(crate) fn of_step(state: &MoveState, step: Step) -> Needs<'_> {
         _ => Remedy::UndoMove,
     };
     match (trust(state, step), revision) {
-        (Trust::Nothing, _) | (_, None) => Needs::default(),
-        (Trust::Api, Some(revision)) => Needs::data(revision, remedy),
+        (Trust::Nothing, _) | (_, None) => ReadinessCriteria::default(),
+        (Trust::Api, Some(revision)) => ReadinessCriteria::data(revision, remedy),
         (Trust::Everything, Some(revision)) => {
             // An undo cannot cure what was broken before. But it must not remove a destination that
             // may work better.
@@ -56,7 +56,7 @@ pub(crate) fn of_step(state: &MoveState, step: Step) -> Needs<'_> {
                 .filter(|name| !state.phase.is_early_undo() && state.replicas_of(name) > 0);
             let deployments =
                 essential.chain(state.before.working.iter().map(String::as_str)).collect();
-            Needs { data: Some((revision, remedy)), members, writes: true, deployments }
+            ReadinessCriteria { data: Some((revision, remedy)), members, writes: true, deployments }
         }
     }
 }
@@ -88,7 +88,8 @@ mod tests {
                 steps.skip_while(|step| !matches!(step, Step::StartCluster | Step::StartSource));
             let all: Vec<_> = serving.map(|step| of_step(&state, step)).collect();
             assert!(
-                all.iter().all(|needs| needs.members > 0 && needs.data.as_ref().unwrap().0 >= 7),
+                all.iter()
+                    .all(|criteria| criteria.members > 0 && criteria.data.as_ref().unwrap().0 >= 7),
                 "{all:?}"
             );
             let last = all.last().unwrap();
