@@ -16,7 +16,7 @@ use crate::transfer::gunzip::PIECE;
 
 use super::deadline::Deadline;
 use super::error::ScrapeError;
-use super::going::Going;
+use super::going::ActiveScrape;
 use super::pump::{Pump, Pumped};
 
 /// Encoded bytes are collected up to this number, unless the target pauses. Each write costs a
@@ -46,7 +46,7 @@ struct Streaming {
     text: Vec<u8>,
     /// The encoder, or `None` after the last piece.
     encoder: Option<Encoder>,
-    going: Going,
+    active_scrape: ActiveScrape,
 }
 
 impl ProxyBody {
@@ -55,11 +55,16 @@ impl ProxyBody {
     }
 
     /// Creates a body that sends `first` and then the rest of the source.
-    pub(super) fn stream(source: Source, first: Option<Bytes>, gzip: bool, going: Going) -> Self {
+    pub(super) fn stream(
+        source: Source,
+        first: Option<Bytes>,
+        gzip: bool,
+        active_scrape: ActiveScrape,
+    ) -> Self {
         let encoder = Some(Encoder::new(gzip));
-        let streaming = Streaming { source, first, text: Vec::new(), encoder, going };
+        let streaming = Streaming { source, first, text: Vec::new(), encoder, active_scrape };
         let pieces = stream::try_unfold(streaming, async |mut streaming| {
-            let span = streaming.going.span().clone();
+            let span = streaming.active_scrape.span().clone();
             let piece = streaming.next().instrument(span).await?;
             Ok(piece.map(|piece| (Frame::data(piece), streaming)))
         });
@@ -89,19 +94,19 @@ impl Streaming {
                 Ok(Some(bytes)) => bytes,
                 Ok(None) => {
                     self.settle();
-                    self.going.succeeded();
+                    self.active_scrape.succeeded();
                     let rest =
                         self.encoder.take().map_or_else(|| Ok(Bytes::new()), Encoder::finish);
                     rest.map_err(ScrapeError::Gzip)?
                 }
                 Err(error) => {
                     self.settle();
-                    self.going.target_failed(&error);
+                    self.active_scrape.target_failed(&error);
                     return Err(error);
                 }
             };
             if !bytes.is_empty() {
-                self.going.sent(bytes.len());
+                self.active_scrape.sent(bytes.len());
                 return Ok(Some(bytes));
             }
         }
@@ -109,7 +114,7 @@ impl Streaming {
 
     fn settle(&mut self) {
         if let Source::Target(pump) = &self.source {
-            self.going.count(pump.counts());
+            self.active_scrape.count(pump.counts());
         }
     }
 }

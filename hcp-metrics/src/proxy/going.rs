@@ -15,7 +15,7 @@ use super::many;
 use super::metrics::{self, ProxyMetrics};
 
 /// A running scrape. Dropping this value ends the scrape and updates the metrics.
-pub(super) struct Going {
+pub(super) struct ActiveScrape {
     place: Arc<AtomicUsize>,
     metrics: ProxyMetrics,
     component: String,
@@ -27,7 +27,7 @@ pub(super) struct Going {
     outcome: &'static str,
 }
 
-impl Going {
+impl ActiveScrape {
     /// Starts a scrape, or returns `None` if too many scrapes are already running.
     pub(super) fn start(
         place: &Arc<AtomicUsize>,
@@ -93,7 +93,7 @@ impl Going {
     }
 }
 
-impl Drop for Going {
+impl Drop for ActiveScrape {
     fn drop(&mut self) {
         self.place.fetch_sub(1, Ordering::Relaxed);
         self.metrics.in_flight.dec();

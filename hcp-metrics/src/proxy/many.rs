@@ -16,7 +16,7 @@ use super::metrics::ProxyMetrics;
 use super::pump::{Ask, Pump};
 
 /// The merged samples of all targets that did not fail.
-pub(super) struct Together {
+pub(super) struct MergedSamples {
     pub(super) merged: Merged,
     pub(super) content: ContentType,
     pub(super) counts: Counts,
@@ -55,7 +55,7 @@ impl<'a> Round<'a> {
     /// Scrapes all targets. Counts and logs all errors.
     ///
     /// Returns `None` if all targets fail, or if the whole response exceeds a limit.
-    pub(super) async fn scrape(self) -> Option<Together> {
+    pub(super) async fn scrape(self) -> Option<MergedSamples> {
         let budget = Budget::new(self.ask.limits.kept_bytes);
         let (collected, failures) = self.collect_all(&budget).await;
         for (target, error) in &failures {
@@ -130,7 +130,7 @@ impl<'a> Round<'a> {
         collected: Vec<Collected<'_>>,
         budget: &Budget,
         failures: &[(&'a Target, ScrapeError)],
-    ) -> Result<Together, ScrapeError> {
+    ) -> Result<MergedSamples, ScrapeError> {
         let (mut counts, mut content) = (Counts::default(), None);
         for one in &collected {
             counts += &one.counts;
@@ -160,7 +160,7 @@ impl<'a> Round<'a> {
                 "targets disagree about the types of metric families; the first type is used"
             );
         }
-        Ok(Together { merged, content, counts, partial: !failures.is_empty() })
+        Ok(MergedSamples { merged, content, counts, partial: !failures.is_empty() })
     }
 
     /// Returns an exposition with the [`FailureSeries`].

@@ -61,7 +61,6 @@ mod many;
 mod merge;
 mod metrics;
 mod parameters;
-mod patient;
 mod pause;
 mod pem;
 mod pump;
@@ -72,6 +71,7 @@ mod tenants;
 mod tls;
 mod token;
 mod upstream;
+mod write_timeout;
 mod yielding;
 
 pub use body::ProxyBody;

@@ -21,10 +21,10 @@ use tokio_util::sync::CancellationToken;
 use tower_service::Service;
 
 use super::limits::Limits;
-use super::patient::Patient;
 use super::pem::TlsError;
 use super::service::{ClientCertificate, ProxyService};
 use super::tls::{ServerTls, TargetTls};
+use super::write_timeout::WriteTimeoutStream;
 
 /// The pause after an error of `accept`. The usual reason is a lack of file descriptors or memory.
 const PAUSE: Duration = Duration::from_millis(100);
@@ -152,7 +152,7 @@ async fn requests(
         .timer(TokioTimer::new())
         .header_read_timeout(limits.request_timeout)
         .max_header_size(limits.header_bytes)
-        .serve_connection(TokioIo::new(Patient::new(stream, limits.timeout)), answer);
+        .serve_connection(TokioIo::new(WriteTimeoutStream::new(stream, limits.timeout)), answer);
     let mut connection = pin!(connection);
     tokio::select! {
         ended = connection.as_mut() => ended,

@@ -25,7 +25,7 @@ use super::TIMEOUT_HEADER;
 use super::body::{ProxyBody, Source};
 use super::config::{ConfigError, Endpoint, ProxyConfig, Target};
 use super::deadline::Deadline;
-use super::going::Going;
+use super::going::ActiveScrape;
 use super::limits::{Limits, flag};
 use super::many::Round;
 use super::metrics::ProxyMetrics;
@@ -188,14 +188,15 @@ impl ProxyService {
         let warning = &self.shared.parameter_warning;
         let begun = Scrape::parse(&config, &head, warning).and_then(|scrape| {
             let component = scrape.component;
-            let going = Going::start(&self.shared.scrapes, &config.limits, metrics, component);
-            let going = going.ok_or_else(|| Refusal::too_many(&config.limits))?;
-            Ok((scrape, going))
+            let active_scrape =
+                ActiveScrape::start(&self.shared.scrapes, &config.limits, metrics, component);
+            let active_scrape = active_scrape.ok_or_else(|| Refusal::too_many(&config.limits))?;
+            Ok((scrape, active_scrape))
         });
         match begun {
-            Ok((scrape, going)) => {
-                let span = going.span().clone();
-                self.scrape(&config, scrape, going).instrument(span).await
+            Ok((scrape, active_scrape)) => {
+                let span = active_scrape.span().clone();
+                self.scrape(&config, scrape, active_scrape).instrument(span).await
             }
             Err(refusal) => {
                 metrics.rejected(refusal.reason);
@@ -217,23 +218,23 @@ impl ProxyService {
         &self,
         config: &ProxyConfig,
         scrape: Scrape<'_>,
-        mut going: Going,
+        mut active_scrape: ActiveScrape,
     ) -> Response<ProxyBody> {
         let (endpoint, limits, dialer) = (scrape.endpoint, &config.limits, &config.dialer);
         let own = limits.timeout;
         let margin = limits.timeout_margin;
         let timeout = scrape.timeout.map_or(own, |theirs| own.min(shortened(theirs, margin)));
-        let (accept, deadline) = (&scrape.accept, Deadline::new(going.started, timeout));
+        let (accept, deadline) = (&scrape.accept, Deadline::new(active_scrape.started, timeout));
         let ask = Ask { endpoint, limits, dialer, accept, deadline, query: scrape.query };
         let (component, metrics) = (scrape.component, &self.shared.metrics);
         let round = Round { ask, component, metrics, series: config.failure_series };
         match endpoint.targets.as_slice() {
             [] => {
-                going.succeeded();
+                active_scrape.succeeded();
                 exposition(ContentType::TEXT, false, ProxyBody::full(""))
             }
-            [target] if scrape.can_abort => stream(round, target, scrape.gzip, going).await,
-            _ => merged(round, scrape.gzip, going).await,
+            [target] if scrape.can_abort => stream(round, target, scrape.gzip, active_scrape).await,
+            _ => merged(round, scrape.gzip, active_scrape).await,
         }
     }
 }
@@ -316,34 +317,42 @@ async fn stream(
     round: Round<'_>,
     target: &Target,
     gzip: bool,
-    mut going: Going,
+    mut active_scrape: ActiveScrape,
 ) -> Response<ProxyBody> {
-    going.stream(target);
+    active_scrape.stream(target);
     match Pump::begin(round.ask, target).await {
         Ok((pump, text)) => {
             let content = pump.content;
             let source = Source::Target(Box::new(pump));
-            exposition(content, gzip, ProxyBody::stream(source, Some(text.into()), gzip, going))
+            exposition(
+                content,
+                gzip,
+                ProxyBody::stream(source, Some(text.into()), gzip, active_scrape),
+            )
         }
         Err(error) => {
-            going.target_failed(&error);
+            active_scrape.target_failed(&error);
             failed()
         }
     }
 }
 
-async fn merged(round: Round<'_>, gzip: bool, mut going: Going) -> Response<ProxyBody> {
+async fn merged(
+    round: Round<'_>,
+    gzip: bool,
+    mut active_scrape: ActiveScrape,
+) -> Response<ProxyBody> {
     let deadline = round.ask.deadline;
-    let Some(together) = round.scrape().await else {
-        going.failed();
+    let Some(samples) = round.scrape().await else {
+        active_scrape.failed();
         return failed();
     };
-    going.count(&together.counts);
-    if together.partial {
-        going.partial();
+    active_scrape.count(&samples.counts);
+    if samples.partial {
+        active_scrape.partial();
     }
-    let source = Source::Merged(Box::new(together.merged.into_chunks()), deadline);
-    exposition(together.content, gzip, ProxyBody::stream(source, None, gzip, going))
+    let source = Source::Merged(Box::new(samples.merged.into_chunks()), deadline);
+    exposition(samples.content, gzip, ProxyBody::stream(source, None, gzip, active_scrape))
 }
 
 fn exposition(content: ContentType, gzip: bool, body: ProxyBody) -> Response<ProxyBody> {

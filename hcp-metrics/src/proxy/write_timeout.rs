@@ -11,13 +11,13 @@ use tokio::time::{Sleep, sleep};
 /// A stream that fails if the peer does not read all written data in time.
 ///
 /// Without this, a scraper that reads a few bytes now and then could block one of the concurrent scrapes forever.
-pub(super) struct Patient<S> {
+pub(super) struct WriteTimeoutStream<S> {
     stream: S,
     patience: Duration,
     waiting: Option<Pin<Box<Sleep>>>,
 }
 
-impl<S> Patient<S> {
+impl<S> WriteTimeoutStream<S> {
     pub(super) fn new(stream: S, patience: Duration) -> Self {
         Self { stream, patience, waiting: None }
     }
@@ -37,7 +37,7 @@ impl<S> Patient<S> {
     }
 }
 
-impl<S: AsyncWrite + Unpin> AsyncWrite for Patient<S> {
+impl<S: AsyncWrite + Unpin> AsyncWrite for WriteTimeoutStream<S> {
     fn poll_write(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -74,7 +74,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Patient<S> {
     }
 }
 
-impl<S: AsyncRead + Unpin> AsyncRead for Patient<S> {
+impl<S: AsyncRead + Unpin> AsyncRead for WriteTimeoutStream<S> {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -93,7 +93,7 @@ mod tests {
     /// Writes to a reader that takes one byte each second. `patience` is in seconds.
     async fn write(bytes: usize, patience: u64) -> io::Result<()> {
         let (near, mut far) = duplex(1);
-        let mut near = Patient::new(near, Duration::from_secs(patience));
+        let mut near = WriteTimeoutStream::new(near, Duration::from_secs(patience));
         let data = vec![0; bytes];
         let read = async {
             while far.read_u8().await.is_ok() {
