@@ -7,25 +7,25 @@
 //! | Does this database continue that state: yes, no, or unknown? | `survey` |
 //! | On which branch is a new backup, and a stored backup? | `placement`, `links` |
 //! | Is this backup of the original, or of a copy that runs beside it? | `copies` |
-//! | What do `latest` and `last-good` mean? | `head` |
+//! | What do `latest` and `last-good` mean? | `restore_point` |
 //! | Has this member or import newer data? | `survivor` |
-//! | Are the data back that only a monitor has missed? | `comeback` |
+//! | Are the data back that only a monitor has missed? | `rollback` |
 //! | What may be deleted? | `retention`, `expiry` |
 
+pub(super) mod catalog;
 pub(super) mod census;
-#[cfg(feature = "metrics")]
-pub(super) mod comeback;
 mod copies;
-pub(super) mod coverage;
 mod deletions;
 mod expiry;
-pub(super) mod head;
 mod keyspace;
 mod links;
 pub(super) mod overview;
 pub(super) mod past;
 pub(super) mod placement;
+pub(super) mod restore_point;
 pub(super) mod retention;
+#[cfg(feature = "metrics")]
+pub(super) mod rollback;
 pub(super) mod survey;
 pub(super) mod survivor;
 pub(super) mod timeline;

@@ -15,13 +15,13 @@ pub(in crate::backup) struct Sample {
     /// The sum of the checksums of all keys.
     pub(in crate::backup) digest: u32,
     /// Some keys, the last modified first.
-    pub(in crate::backup) landmarks: Vec<Landmark>,
+    pub(in crate::backup) landmarks: Vec<SampledKey>,
 }
 
 /// One key of a sample. No other key has the same `created` and `name_check`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(into = "String", try_from = "String")]
-pub(in crate::backup) struct Landmark {
+pub(in crate::backup) struct SampledKey {
     pub(in crate::backup) created: u64,
     pub(in crate::backup) modified: u64,
     pub(in crate::backup) version: u64,
@@ -38,18 +38,19 @@ impl Sample {
     pub(in crate::backup) fn shared_with<'a>(
         &'a self,
         other: &'a Self,
-    ) -> impl Iterator<Item = (&'a Landmark, &'a Landmark)> {
+    ) -> impl Iterator<Item = (&'a SampledKey, &'a SampledKey)> {
         self.landmarks.iter().filter_map(|own| {
-            let is_same =
-                |mark: &&Landmark| (mark.created, mark.name_check) == (own.created, own.name_check);
+            let is_same = |mark: &&SampledKey| {
+                (mark.created, mark.name_check) == (own.created, own.name_check)
+            };
             Some((own, other.landmarks.iter().find(is_same)?))
         })
     }
 }
 
-impl From<Landmark> for String {
-    fn from(landmark: Landmark) -> Self {
-        let Landmark {
+impl From<SampledKey> for String {
+    fn from(sampled_key: SampledKey) -> Self {
+        let SampledKey {
             created,
             modified,
             version,
@@ -57,20 +58,20 @@ impl From<Landmark> for String {
             row_check,
             created_rank,
             modified_rank,
-        } = landmark;
+        } = sampled_key;
         format!(
             "{created} {modified} {version} {name_check} {row_check} {created_rank} {modified_rank}"
         )
     }
 }
 
-impl TryFrom<String> for Landmark {
+impl TryFrom<String> for SampledKey {
     type Error = &'static str;
 
     fn try_from(text: String) -> Result<Self, Self::Error> {
         let mut words = text.split(' ');
         let mut parse = || {
-            let landmark = Self {
+            let sampled_key = Self {
                 created: words.next()?.parse().ok()?,
                 modified: words.next()?.parse().ok()?,
                 version: words.next()?.parse().ok()?,
@@ -79,7 +80,7 @@ impl TryFrom<String> for Landmark {
                 created_rank: words.next()?.parse().ok()?,
                 modified_rank: words.next()?.parse().ok()?,
             };
-            words.next().is_none().then_some(landmark)
+            words.next().is_none().then_some(sampled_key)
         };
         parse().ok_or("a landmark must have seven numbers")
     }

@@ -1,6 +1,6 @@
 //! Keeps a copy of etcd apart from the original, if both are backed up under one name.
 //!
-//! A [`Coverage`] shows one of both clusters. It has the backups of the other cluster only with a
+//! A [`BackupCatalog`] shows one of both clusters. It has the backups of the other cluster only with a
 //! mark, and neither its recordings nor its restore.
 
 use std::cmp::Reverse;
@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::coverage::Coverage;
+use super::catalog::BackupCatalog;
 use crate::backup::formats::ancestry::Continuity;
 use crate::backup::formats::clock_watch::SKEW;
 use crate::backup::formats::copies::{ChosenClusters, CopyPair, CopyReason};
@@ -58,7 +58,7 @@ impl Run {
     }
 }
 
-impl Coverage {
+impl BackupCatalog {
     /// Marks the backups of copies, and moves them to the end. Removes the marks of a loss that
     /// version 0.1.4 has given to the original.
     pub(super) fn sort_out_copies(&self, backups: &mut [Backup]) {
@@ -92,7 +92,7 @@ impl Coverage {
     }
 
     /// Returns the history as this cluster must see it, to store its own data. Returns `None` if
-    /// this coverage is that history already.
+    /// this catalog is that history already.
     pub(in crate::backup) fn seen_from_copy(&self, cluster: ClusterId) -> Option<Self> {
         self.judge(&self.pairs_in(&self.backups), cluster, Timestamp::MAX)?;
         let Some(own) = self.backups.iter().rfind(|backup| backup.cluster_id == cluster) else {
@@ -204,15 +204,17 @@ impl Coverage {
     /// Returns the newest backup of the original, and the last time at which the store has heard of the original.
     fn last_stored(&self) -> Option<(&Backup, Timestamp)> {
         let newest = *self.in_order().first()?;
-        let recorded = self.stretches().first().map(|stretch| stretch.span.until);
+        let recorded =
+            self.recorded_ranges().first().map(|recorded_range| recorded_range.span.until);
         let restored = self.restores.first().map(Run::time);
         Some((newest, recorded.into_iter().chain(restored).fold(newest.time, Timestamp::max)))
     }
 
     fn is_outlived(&self, run: &Run) -> bool {
         let is_recorded_later = || {
-            let mut stretches = self.stretches().into_iter();
-            stretches.any(|it| it.span.until > after(run.time(), SKEW) && run.is_beside(it.base))
+            let mut recorded_ranges = self.recorded_ranges().into_iter();
+            recorded_ranges
+                .any(|it| it.span.until > after(run.time(), SKEW) && run.is_beside(it.base))
         };
         // A later backup of the restored cluster shows that only a member was added or removed.
         let has_own_backup = self.taken().any(|backup| backup.revision >= run.revision());

@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 
 use jiff::Timestamp;
 
-use super::coverage::Coverage;
-use super::head::{Aim, Head};
+use super::catalog::BackupCatalog;
+use super::restore_point::{RestorePoint, RestoreTarget};
 use super::retention::branch_ends;
 use crate::backup::formats::ancestry::Cause;
 use crate::backup::formats::chain::{Chain, SegmentFile};
 
-impl Coverage {
+impl BackupCatalog {
     /// Returns the ids of the backups that stay, whatever the retention says.
     pub(in crate::backup) fn needed_backups(&self) -> BTreeSet<String> {
         let copies = self.copies().into_iter();
@@ -25,8 +25,9 @@ impl Coverage {
         let bases = self.chains.iter().filter_map(|chain| {
             self.bases(chain).into_iter().rfind(|base| base.revision < chain.last_revision())
         });
-        let heads = self.needed_states().into_iter().map(|head| head.backup);
-        heads.chain(bases).map(crate::backup::Backup::id).collect()
+        let restore_points =
+            self.needed_states().into_iter().map(|restore_point| restore_point.backup);
+        restore_points.chain(bases).map(crate::backup::Backup::id).collect()
     }
 
     /// Returns the files that no moment since `oldest` needs. The chain stays whole from the last backup before that time.
@@ -37,15 +38,20 @@ impl Coverage {
         let states = self.needed_states();
         // The retention may have deleted all backups from before `oldest`, or all but a needed backup.
         let is_pinned = |base: &crate::backup::Backup| {
-            states.iter().any(|head| head.is_earlier && std::ptr::eq(head.backup, base))
+            states.iter().any(|restore_point| {
+                restore_point.is_earlier && std::ptr::eq(restore_point.backup, base)
+            })
         };
         let first = bases.iter().rfind(|base| base.time <= oldest && !is_pinned(base));
         let first = first.or_else(|| bases.iter().find(|base| !is_pinned(base)));
         let is_needed = |file: &SegmentFile| {
-            states.iter().any(|head| {
-                head.stretch.as_ref().is_some_and(|stretch| stretch.chain.id == chain.id)
-                    && head.backup.revision <= file.last
-                    && (file.first <= head.revision || !head.is_earlier)
+            states.iter().any(|restore_point| {
+                restore_point
+                    .recorded_range
+                    .as_ref()
+                    .is_some_and(|recorded_range| recorded_range.chain.id == chain.id)
+                    && restore_point.backup.revision <= file.last
+                    && (file.first <= restore_point.revision || !restore_point.is_earlier)
             })
         };
         // The file with the revision of a backup shows that the backup has the same history.
@@ -59,13 +65,19 @@ impl Coverage {
     }
 
     /// Returns each state that a default can mean, and the last state that is known to be good.
-    fn needed_states(&self) -> Vec<Head<'_>> {
-        let aims = [Aim::LATEST, Aim::LAST_GOOD, Aim::BEFORE_MISTAKE];
-        let mut states: Vec<_> = aims.into_iter().filter_map(|aim| self.head(aim).ok()?).collect();
+    fn needed_states(&self) -> Vec<RestorePoint<'_>> {
+        let aims = [RestoreTarget::LATEST, RestoreTarget::LAST_GOOD, RestoreTarget::BEFORE_MISTAKE];
+        let mut states: Vec<_> = aims
+            .into_iter()
+            .filter_map(|restore_target| self.restore_point(restore_target).ok()?)
+            .collect();
         let deletions: Vec<_> = states
             .iter()
-            .filter_map(|head| {
-                head.backup.open_deletion().or_else(|| Some(&head.backup.decline()?.mark))
+            .filter_map(|restore_point| {
+                restore_point
+                    .backup
+                    .open_deletion()
+                    .or_else(|| Some(&restore_point.backup.decline()?.mark))
             })
             .collect();
         states.extend(deletions.into_iter().filter_map(|deletion| self.before_deletion(deletion)));
@@ -73,7 +85,7 @@ impl Coverage {
         states.extend(self.before_loss());
         // Only the restored data show that a restore has left out good data.
         if let Some(run) = self.restores.first()
-            && states.iter().any(|head| !run.precedes(head.backup))
+            && states.iter().any(|restore_point| !run.precedes(restore_point.backup))
         {
             states.extend(self.source_of(run));
         }
@@ -83,7 +95,10 @@ impl Coverage {
         // A recording that has gone on past the next backup is its own proof.
         let ends = unproved
             .map(|(index, _)| (self.recorded_after(backups[index], u64::MAX), backups[index - 1]));
-        states.extend(ends.filter(|(head, next)| head.time() < next.time).map(|(head, _)| head));
+        states.extend(
+            ends.filter(|(restore_point, next)| restore_point.time() < next.time)
+                .map(|(restore_point, _)| restore_point),
+        );
         states
     }
 }

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 
 use crate::backup::formats::ancestry::{Continuity, Evidence};
-use crate::backup::formats::sample::{Landmark, Sample};
+use crate::backup::formats::sample::{Sample, SampledKey};
 use crate::snapshot::rows::Row;
 
 /// A sample has this many recent keys, as many of the oldest keys, and as many from between.
@@ -80,7 +80,7 @@ impl Keyspace {
         unique.sort_unstable_by_key(|key| Reverse(*key));
         chosen.extend(unique.iter().take(GROUP));
         chosen.extend(unique.iter().skip(GROUP).step_by(unique.len() / GROUP + 1));
-        let landmark = |key: &Key| Landmark {
+        let sampled_key = |key: &Key| SampledKey {
             created: key.created,
             modified: key.modified,
             version: key.version,
@@ -95,7 +95,7 @@ impl Keyspace {
             keys: keys.len() as u64,
             durable_keys: self.durable_keys,
             digest: self.digest(),
-            landmarks: chosen.into_iter().rev().map(landmark).collect(),
+            landmarks: chosen.into_iter().rev().map(sampled_key).collect(),
         }
     }
 
@@ -145,7 +145,7 @@ impl Keyspace {
         self.keys.values().fold(0, |sum, key| sum.wrapping_add(key.checksum))
     }
 
-    fn fate(&self, mark: &Landmark, sampled_at: u64) -> Fate {
+    fn fate(&self, mark: &SampledKey, sampled_at: u64) -> Fate {
         let mut keys = self.keys.values();
         let Some(key) = keys.find(|key| key.identity() == (mark.created, mark.name_check)) else {
             return Fate::Gone;

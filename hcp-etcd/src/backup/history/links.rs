@@ -3,8 +3,8 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use super::catalog::BackupCatalog;
 use super::census::has_recovered;
-use super::coverage::Coverage;
 use crate::backup::formats::ancestry::Cause;
 use crate::backup::formats::chain::SegmentFile;
 use crate::backup::formats::sample::Sample;
@@ -104,7 +104,7 @@ impl Loss {
         let counts = |backup: &&Backup| backup.imported.is_none() && !backup.is_of_copy();
         for backup in backups.iter().rev().filter(counts) {
             let derived = previous
-                .and_then(|previous| Coverage::default().derived_loss(previous, loss, backup));
+                .and_then(|previous| BackupCatalog::default().derived_loss(previous, loss, backup));
             loss = backup.loss.as_deref().cloned().or(derived).filter(|loss| !loss.is_accepted);
             previous = Some(backup);
         }
@@ -124,7 +124,7 @@ impl Loss {
     }
 }
 
-impl Coverage {
+impl BackupCatalog {
     /// Marks each backup from after a loss, also those that older versions have taken. `backups` has
     /// the newest first.
     ///
@@ -220,7 +220,7 @@ mod tests {
     }
 
     fn good_revision(mut backups: Vec<Backup>, acceptance: Option<Acceptance>) -> Option<u64> {
-        Coverage { acceptance, ..Coverage::default() }.mark(&mut backups, |_| false);
+        BackupCatalog { acceptance, ..BackupCatalog::default() }.mark(&mut backups, |_| false);
         assert_eq!(Loss::among(&backups).as_ref(), backups[0].open_loss());
         backups[0].open_loss().map(|loss| loss.revision)
     }
@@ -256,7 +256,7 @@ mod tests {
         for (backup, id) in backups.iter_mut().zip(["ours", "theirs", "ours"]) {
             backup.openshift_id = Some(id.to_owned());
         }
-        Coverage::default().mark(&mut backups, |_| false);
+        BackupCatalog::default().mark(&mut backups, |_| false);
         assert!(backups.iter().all(|backup| backup.loss.is_none()));
     }
 

@@ -4,8 +4,8 @@ use std::fmt;
 
 use jiff::Timestamp;
 
-use super::coverage::Coverage;
-use super::head::{Aim, Head};
+use super::catalog::BackupCatalog;
+use super::restore_point::{RestorePoint, RestoreTarget};
 use crate::backup::formats::ancestry::Cause;
 
 /// The branches of a cluster's history, and the data that a restore would choose. `Display` shows them.
@@ -37,15 +37,18 @@ struct State {
 }
 
 impl State {
-    fn of(head: &Head<'_>) -> Self {
+    fn of(restore_point: &RestorePoint<'_>) -> Self {
         Self {
-            backup: head.backup.id().to_owned(),
-            recorded_revision: head.stretch.as_ref().map(|_| head.revision),
+            backup: restore_point.backup.id().to_owned(),
+            recorded_revision: restore_point
+                .recorded_range
+                .as_ref()
+                .map(|_| restore_point.revision),
         }
     }
 }
 
-impl Coverage {
+impl BackupCatalog {
     pub(in crate::backup) fn branches(&self) -> Branches {
         let source_of = |run| self.source_of(run).as_ref().map(State::of);
         let mut list: Vec<Branch> = Vec::new();
@@ -72,12 +75,15 @@ impl Coverage {
                 times: Vec::new(),
             });
         }
-        let state = |aim| self.choose(aim).ok().flatten().as_ref().map(State::of);
-        let before_loss = self.before_loss().filter(|head| head.backup.open_deletion().is_some());
+        let state =
+            |restore_target| self.choose(restore_target).ok().flatten().as_ref().map(State::of);
+        let before_loss = self
+            .before_loss()
+            .filter(|restore_point| restore_point.backup.open_deletion().is_some());
         Branches {
             list,
-            latest: state(Aim::LATEST),
-            last_good: state(Aim::LAST_GOOD),
+            latest: state(RestoreTarget::LATEST),
+            last_good: state(RestoreTarget::LAST_GOOD),
             before_loss: before_loss.as_ref().map(State::of),
             copies: self.copies().iter().map(|copy| copy.backup.id().to_owned()).collect(),
         }

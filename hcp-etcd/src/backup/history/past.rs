@@ -1,6 +1,6 @@
 //! [`Past`]: the end of the branch with which a new backup is compared.
 
-use super::coverage::Coverage;
+use super::catalog::BackupCatalog;
 use super::survey::Reference;
 use crate::backup::formats::chain::{ChainId, SegmentFile};
 use crate::backup::formats::copies::{CopyPair, CopyReason};
@@ -51,8 +51,8 @@ pub(in crate::backup) struct EtcdIdentity {
 }
 
 impl Tip {
-    fn new(coverage: &Coverage, backup: &Backup) -> Self {
-        let end = coverage.recorded_end(backup).map(|(chain, file)| (chain.id.clone(), file));
+    fn new(catalog: &BackupCatalog, backup: &Backup) -> Self {
+        let end = catalog.recorded_end(backup).map(|(chain, file)| (chain.id.clone(), file));
         Self { backup: backup.clone(), end, marks: Vec::new() }
     }
 
@@ -72,22 +72,22 @@ impl Tip {
 impl Past {
     /// Returns the end of the history. `counts` leaves out the backups of other clusters with this name.
     pub(in crate::backup) fn new(
-        coverage: &Coverage,
+        catalog: &BackupCatalog,
         counts: &impl Fn(&Backup) -> bool,
     ) -> Option<Self> {
-        let previous = coverage.in_order().into_iter().find(|backup| counts(backup))?;
-        let restore = coverage.restores.first().filter(|run| !run.precedes(previous));
-        let good = previous.open_loss().and_then(|loss| coverage.backup(&loss.last_good));
+        let previous = catalog.in_order().into_iter().find(|backup| counts(backup))?;
+        let restore = catalog.restores.first().filter(|run| !run.precedes(previous));
+        let good = previous.open_loss().and_then(|loss| catalog.backup(&loss.last_good));
         let unsaved =
-            coverage.restores.first().filter(|run| !run.precedes(good.unwrap_or(previous)));
+            catalog.restores.first().filter(|run| !run.precedes(good.unwrap_or(previous)));
         let restored = restore
             .or(unsaved)
-            .and_then(|run| Some((run.clone(), coverage.source_of(run)?.backup.clone())));
+            .and_then(|run| Some((run.clone(), catalog.source_of(run)?.backup.clone())));
         let lacks_sample = restored.as_ref().is_some_and(|(_, source)| source.sample().is_none());
-        let samples = coverage.taken().filter_map(Backup::sample).filter(|_| lacks_sample);
+        let samples = catalog.taken().filter_map(Backup::sample).filter(|_| lacks_sample);
         Some(Self {
-            previous: Tip::new(coverage, previous),
-            good: good.map(|good| Tip::new(coverage, good)),
+            previous: Tip::new(catalog, previous),
+            good: good.map(|good| Tip::new(catalog, good)),
             restore: restore.cloned(),
             samples: samples.cloned().collect(),
             restored,
@@ -98,21 +98,21 @@ impl Past {
         })
     }
 
-    /// Returns the past of an etcd whose id is not that of the newest backup. `coverage` must have all backups.
+    /// Returns the past of an etcd whose id is not that of the newest backup. `catalog` must have all backups.
     pub(in crate::backup) fn of_other_cluster(
-        coverage: &Coverage,
+        catalog: &BackupCatalog,
         counts: &impl Fn(&Backup) -> bool,
         etcd: EtcdIdentity,
     ) -> Option<Self> {
         let id = etcd.cluster_id;
-        let against = coverage.pairs_against(id);
+        let against = catalog.pairs_against(id);
         if let Some((_, reason)) = against.first() {
-            let own = Self::new(&coverage.seen_from_copy(id)?, counts)?;
+            let own = Self::new(&catalog.seen_from_copy(id)?, counts)?;
             let copies = Some(against.iter().map(|(pair, _)| *pair).collect());
             return Some(Self { copies, copy_reason: Some(*reason), ..own });
         }
-        let last = Self::new(coverage, counts)?;
-        let backups: Vec<_> = coverage.in_order().into_iter().filter(|it| counts(it)).collect();
+        let last = Self::new(catalog, counts)?;
+        let backups: Vec<_> = catalog.in_order().into_iter().filter(|it| counts(it)).collect();
         let Some(end) = backups.iter().position(|backup| backup.cluster_id == id) else {
             return Some(Self { is_first_of_cluster: true, ..last });
         };
@@ -128,10 +128,10 @@ impl Past {
                 pairs.push(CopyPair::between(own, later));
             }
         }
-        let mut view = coverage.seen_from(id, pairs.clone());
+        let mut view = catalog.seen_from(id, pairs.clone());
         view.restores.retain(|run| run.precedes(own));
         let copy_reason =
-            pairs.iter().find_map(|pair| pair.judge(id, jiff::Timestamp::MAX, &coverage.chosen));
+            pairs.iter().find_map(|pair| pair.judge(id, jiff::Timestamp::MAX, &catalog.chosen));
         let fallback = Some(Box::new(Self { copies: Some(Vec::new()), ..last }));
         Some(Self { copies: Some(pairs), copy_reason, fallback, ..Self::new(&view, counts)? })
     }

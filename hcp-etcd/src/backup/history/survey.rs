@@ -1,7 +1,7 @@
 //! [`Survey`]: reads the rows of a database once, and says which earlier states the database continues.
 
+use super::catalog::EMPTY;
 use super::census::{Census, KeyCount};
-use super::coverage::EMPTY;
 use super::keyspace::Keyspace;
 use crate::backup::Backup;
 use crate::backup::formats::ancestry::{Continuity, Evidence};

@@ -1,7 +1,7 @@
 //! Decides whether a member or an import has writes that a restore of the newest data must not drop.
 
-use super::coverage::{Coverage, EMPTY};
-use super::head::Aim;
+use super::catalog::{BackupCatalog, EMPTY};
+use super::restore_point::RestoreTarget;
 use super::survey::{Reference, Surveyed};
 use crate::backup::formats::ancestry::Continuity;
 use crate::backup::formats::sample::Sample;
@@ -14,7 +14,7 @@ const LOST: usize = 1;
 
 /// The relation of a database to the chosen data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in crate::backup) enum Standing {
+pub(in crate::backup) enum SurvivorStatus {
     /// The database has no later write.
     Behind,
     /// The database continues the chosen data.
@@ -25,7 +25,7 @@ pub(in crate::backup) enum Standing {
     OtherBranch(Divergence),
 }
 
-impl Coverage {
+impl BackupCatalog {
     /// Returns the references for the survey of a database that may be a survivor.
     pub(in crate::backup) fn survivor_references(&self, chosen: &Sample) -> Vec<Reference> {
         let mut references = vec![Reference::of_sample(chosen.clone())];
@@ -33,14 +33,14 @@ impl Coverage {
         references
     }
 
-    pub(in crate::backup) fn standing(
+    pub(in crate::backup) fn survivor_status(
         &self,
         chosen: &Sample,
-        aim: Aim,
+        restore_target: RestoreTarget,
         database: &Surveyed,
-    ) -> Standing {
+    ) -> SurvivorStatus {
         if database.last_write <= chosen.revision {
-            return Standing::Behind;
+            return SurvivorStatus::Behind;
         }
         let is_restored = database.sample.revision - chosen.revision >= BUMP;
         let restore = self
@@ -51,19 +51,23 @@ impl Coverage {
             .and_then(|run| self.source_of(run))
             .is_some_and(|source| source.revision < chosen.revision);
         let is_deleted = database.before_deletion(Some(chosen)).is_some();
-        if aim.last_good && is_deleted {
-            return Standing::OtherBranch(Divergence::MassDeletion);
-        } else if aim.revokes && has_other_source {
-            return Standing::OtherBranch(Divergence::Restore);
+        if restore_target.last_good && is_deleted {
+            return SurvivorStatus::OtherBranch(Divergence::MassDeletion);
+        } else if restore_target.revokes && has_other_source {
+            return SurvivorStatus::OtherBranch(Divergence::Restore);
         }
         match database.continues(CHOSEN) {
-            _ if database.is_from_before_loss(CHOSEN, LOST) => Standing::Survivor,
+            _ if database.is_from_before_loss(CHOSEN, LOST) => SurvivorStatus::Survivor,
             // The store may not know the restore, whose branch is the newest then.
-            _ if (is_restored || restore.is_some()) && !aim.revokes => Standing::Unknown,
-            Continuity::Unknown if self.after_loss().is_none() => Standing::Unknown,
-            _ if is_restored || restore.is_some() => Standing::OtherBranch(Divergence::Restore),
-            _ if database.continues(LOST).is_yes() => Standing::OtherBranch(Divergence::Loss),
-            verdict => Standing::OtherBranch(divergence_of(verdict)),
+            _ if (is_restored || restore.is_some()) && !restore_target.revokes => {
+                SurvivorStatus::Unknown
+            }
+            Continuity::Unknown if self.after_loss().is_none() => SurvivorStatus::Unknown,
+            _ if is_restored || restore.is_some() => {
+                SurvivorStatus::OtherBranch(Divergence::Restore)
+            }
+            _ if database.continues(LOST).is_yes() => SurvivorStatus::OtherBranch(Divergence::Loss),
+            verdict => SurvivorStatus::OtherBranch(divergence_of(verdict)),
         }
     }
 
@@ -100,11 +104,11 @@ impl Surveyed {
 
 /// Returns the standing of a database without a higher revision. `chosen` is the survey of the chosen
 /// data, with the sample of that database as its reference.
-pub(in crate::backup) fn standing_of_older(database: &Surveyed, chosen: &Surveyed) -> Standing {
+pub(in crate::backup) fn status_of_older(database: &Surveyed, chosen: &Surveyed) -> SurvivorStatus {
     if database.sample.revision <= EMPTY || chosen.has_last_write_of(0) {
-        Standing::Behind
+        SurvivorStatus::Behind
     } else {
-        Standing::OtherBranch(divergence_of(chosen.continues(0)))
+        SurvivorStatus::OtherBranch(divergence_of(chosen.continues(0)))
     }
 }
 

@@ -1,42 +1,42 @@
 //! Names what a choice of data leaves out, or cannot prove.
 
-use super::coverage::{Coverage, EMPTY};
-use super::head::Aim;
+use super::catalog::{BackupCatalog, EMPTY};
+use super::restore_point::RestoreTarget;
 use crate::backup::formats::ancestry::Cause;
 use crate::backup::{Backup, DataWarning};
 
-impl Coverage {
-    /// Returns the warnings about a backup or a fold. `aim` is `None` if a person has named these data.
+impl BackupCatalog {
+    /// Returns the warnings about a backup or a fold. `restore_target` is `None` if a person has named these data.
     pub(in crate::backup) fn warnings(
         &self,
         chosen: &Backup,
-        aim: Option<Aim>,
+        restore_target: Option<RestoreTarget>,
     ) -> Vec<DataWarning> {
         let mut warnings = Vec::from_iter(self.later_data(chosen));
         warnings.extend(self.unproved(chosen));
         if self.backup(chosen.id()).is_some_and(Backup::is_of_copy) {
             warnings.push(DataWarning::OfCopy);
         }
-        let Some(aim) = aim else { return warnings };
+        let Some(restore_target) = restore_target else { return warnings };
         warnings.extend(self.living_copies());
-        if let Some(head) = self.before_loss()
-            && head.revision > chosen.revision
-            && self.restores.first().is_none_or(|run| run.precedes(head.backup))
+        if let Some(restore_point) = self.before_loss()
+            && restore_point.revision > chosen.revision
+            && self.restores.first().is_none_or(|run| run.precedes(restore_point.backup))
         {
             warnings.push(DataWarning::BeforeDeletion {
-                backup: head.backup.id().to_owned(),
-                time: head.stretch.as_ref().map(|_| head.time()),
+                backup: restore_point.backup.id().to_owned(),
+                time: restore_point.recorded_range.as_ref().map(|_| restore_point.time()),
             });
         }
         let newest = self.in_order().first().copied();
-        let good_revision = newest.filter(|_| aim.last_good).and_then(|newest| {
+        let good_revision = newest.filter(|_| restore_target.last_good).and_then(|newest| {
             let of_loss = newest.open_loss().map(|loss| loss.revision);
             of_loss.or_else(|| Some(newest.open_deletion()?.revision))
         });
         let is_missing = |good: &u64| {
             *good > chosen.revision
                 && !self
-                    .stretches()
+                    .recorded_ranges()
                     .iter()
                     .any(|it| it.base.open_loss().is_none() && it.has_revision(*good))
                 && !self.taken().any(|it| it.open_loss().is_none() && it.revision == *good)
@@ -54,13 +54,13 @@ impl Coverage {
                     && self.source_of(run).is_some_and(|source| source.revision < *revision)
             };
             let before = self
-                .head(Aim::BEFORE_MISTAKE)
+                .restore_point(RestoreTarget::BEFORE_MISTAKE)
                 .ok()
                 .flatten()
-                .filter(|head| head.time() <= run.time());
+                .filter(|restore_point| restore_point.time() <= run.time());
             warnings.extend(
                 before
-                    .map(|head| head.revision)
+                    .map(|restore_point| restore_point.revision)
                     .filter(is_left)
                     .map(|revision| DataWarning::LeftByRestore { began, revision }),
             );
@@ -90,8 +90,10 @@ impl Coverage {
 
     fn later_data(&self, chosen: &Backup) -> Option<DataWarning> {
         let backups = self.taken().map(|backup| (backup.time, backup.revision, backup));
-        let spans =
-            self.stretches().into_iter().map(|it| (it.span.until, it.span.last_revision, it.base));
+        let spans = self
+            .recorded_ranges()
+            .into_iter()
+            .map(|it| (it.span.until, it.span.last_revision, it.base));
         // A saved survivor has no time, and belongs to the history since its restore.
         let survivors = self.restores.iter().filter_map(|run| {
             let source = self.backup(&run.backup).filter(|source| source.imported.is_some())?;

@@ -95,12 +95,12 @@ impl Session {
 
     /// Continues the last recording of this cluster, if etcd can replay its end.
     fn at_end(etcd: &Database, store: &Store) -> Option<Self> {
-        let coverage = store.coverage();
-        let stretches = coverage.stretches();
-        let own = stretches.iter().find(|it| it.base.cluster_id.get() == etcd.cluster_id)?;
-        let is_enclosing = stretches.iter().any(|other| other.span.from > own.span.until);
+        let catalog = store.catalog();
+        let recorded_ranges = catalog.recorded_ranges();
+        let own = recorded_ranges.iter().find(|it| it.base.cluster_id.get() == etcd.cluster_id)?;
+        let is_enclosing = recorded_ranges.iter().any(|other| other.span.from > own.span.until);
         let needs_return = store.has_open_loss() && own.base.open_loss().is_none();
-        let beyond = coverage.backup_beyond(own).map(|backup| store.open(backup).database);
+        let beyond = catalog.backup_beyond(own).map(|backup| store.open(backup).database);
         if is_enclosing || needs_return || beyond.is_some_and(|it| !etcd.has_hash_of(&it)) {
             return None;
         }

@@ -6,10 +6,10 @@ use super::database::Database;
 use super::store::Snapshot;
 use super::world::{Disk, SimulatedWorld};
 use crate::backup::formats::run::{Run, SharedRun};
-use crate::backup::history::coverage::Coverage;
-use crate::backup::history::head::Aim;
+use crate::backup::history::catalog::BackupCatalog;
+use crate::backup::history::restore_point::RestoreTarget;
 use crate::backup::history::survey::Reference;
-use crate::backup::history::survivor::{Standing, before_raise, standing_of_older};
+use crate::backup::history::survivor::{SurvivorStatus, before_raise, status_of_older};
 use crate::backup::tasks::restore::joining::{Facts, RestoredData};
 use crate::backup::{
     BackupError, DataChoice, DataWarning, Divergence, EarlierDeletion, Moment, RestoreRefusal,
@@ -41,18 +41,18 @@ impl SimulatedWorld {
             }
         };
         let mut request = request_of(flags);
-        let coverage = self.store.coverage();
+        let catalog = self.store.catalog();
         // Only a rehearsal restores while the old members run.
         request.is_copy = flags.is_copy || !self.running.is_empty();
         if request.is_copy {
-            let source = self.source(&coverage, &request, None, RestoredData::Absent)?;
+            let source = self.source(&catalog, &request, None, RestoredData::Absent)?;
             let run = self.new_run(&request, flags, &source);
             self.disks.insert(host, restored_disk(source.database, &run, true));
             return Ok(format!("data: {}", source.backup));
         }
         let held = self.held_by(host);
         let joined = self.joined_run(host, &request, flags)?;
-        let source = self.source(&coverage, &request, joined.as_ref(), held)?;
+        let source = self.source(&catalog, &request, joined.as_ref(), held)?;
         let run = joined.clone().unwrap_or_else(|| self.new_run(&request, flags, &source));
         if !run.members.contains(&member(host)) {
             return Err("unknown member\nhint: --initial-cluster".to_owned());
@@ -60,7 +60,7 @@ impl SimulatedWorld {
         let mut lines =
             vec![format!("data: {}\nmembers: {}", source.backup, run.initial_cluster())];
         if joined.is_none() || held == RestoredData::Absent {
-            let warnings = self.review(host, &coverage, &request, &source)?;
+            let warnings = self.review(host, &catalog, &request, &source)?;
             lines.extend(warnings.iter().map(|warning| format!("warning: {warning}")));
             if progress >= REPLACED {
                 self.disks.insert(host, restored_disk(source.database, &run, false));
@@ -111,30 +111,34 @@ impl SimulatedWorld {
 
     fn source(
         &self,
-        coverage: &Coverage,
+        catalog: &BackupCatalog,
         request: &RestoreRequest,
         joined: Option<&Run>,
         held: RestoredData,
     ) -> Result<Snapshot, String> {
         match (joined, &request.data) {
             (Some(Run { recipe: Some(recipe), .. }), _) => {
-                let stretch = coverage.stretch_of(recipe).ok_or("the recording is gone")?;
-                Ok(self.store.fold(coverage, stretch.chain, recipe.revision))
+                let recorded_range =
+                    catalog.recorded_range_of(recipe).ok_or("the recording is gone")?;
+                Ok(self.store.fold(catalog, recorded_range.chain, recipe.revision))
             }
             (Some(Run { backup: id, .. }), _) | (None, DataChoice::Backup(id)) => {
-                Ok(self.store.open(coverage.backup(id).ok_or("the backup is gone")?))
+                Ok(self.store.open(catalog.backup(id).ok_or("the backup is gone")?))
             }
             (None, DataChoice::At(moment)) => {
-                if let Some(aim) = request.aim(held) {
-                    return self.store.choose(coverage, aim).map_err(|error| with_hints(&error));
+                if let Some(restore_target) = request.restore_target(held) {
+                    return self
+                        .store
+                        .choose(catalog, restore_target)
+                        .map_err(|error| with_hints(&error));
                 }
-                let stretch = coverage.find(*moment).map_err(|error| error.to_string())?;
+                let recorded_range = catalog.find(*moment).map_err(|error| error.to_string())?;
                 let revision = match moment {
                     Moment::Revision(revision) => *revision,
                     // A hint names only the end of a recording.
-                    _ => stretch.span.last_revision,
+                    _ => recorded_range.span.last_revision,
                 };
-                Ok(self.store.fold(coverage, stretch.chain, revision))
+                Ok(self.store.fold(catalog, recorded_range.chain, revision))
             }
         }
     }
@@ -152,36 +156,39 @@ impl SimulatedWorld {
             members: hosts.iter().copied().map(member).collect(),
             above: None,
         }
-        .exceeding(self.store.coverage().highest_revision().max(source.database.revision))
+        .exceeding(self.store.catalog().highest_revision().max(source.database.revision))
     }
 
     /// Follows `Review`.
     fn review(
         &self,
         host: Host,
-        coverage: &Coverage,
+        catalog: &BackupCatalog,
         request: &RestoreRequest,
         source: &Snapshot,
     ) -> Result<Vec<DataWarning>, String> {
-        let asked = request.aim(self.held_by(host));
-        let mut aim = asked.unwrap_or(Aim::LATEST);
-        aim.revokes |= request.anew;
-        let standing = |database: &Database| {
+        let asked = request.restore_target(self.held_by(host));
+        let mut restore_target = asked.unwrap_or(RestoreTarget::LATEST);
+        restore_target.revokes |= request.anew;
+        let survivor_status = |database: &Database| {
             let sample = source.database.survey(Vec::new()).sample;
-            let surveyed = database.survey(coverage.survivor_references(&sample));
+            let surveyed = database.survey(catalog.survivor_references(&sample));
             match before_raise(&surveyed, &sample) {
                 Some(reference) => {
-                    standing_of_older(&surveyed, &source.database.survey(vec![reference]))
+                    status_of_older(&surveyed, &source.database.survey(vec![reference]))
                 }
-                None => coverage.standing(&sample, aim, &surveyed),
+                None => catalog.survivor_status(&sample, restore_target, &surveyed),
             }
         };
-        let mut warnings = coverage.warnings(&source.backup, asked);
-        for import in coverage.later_imports(&source.backup) {
+        let mut warnings = catalog.warnings(&source.backup, asked);
+        for import in catalog.later_imports(&source.backup) {
             let holder = import.id().to_owned();
-            match request.minds_survivors().then(|| standing(&self.store.open(import).database)) {
-                Some(Standing::Behind) => {}
-                Some(Standing::Survivor) => {
+            match request
+                .minds_survivors()
+                .then(|| survivor_status(&self.store.open(import).database))
+            {
+                Some(SurvivorStatus::Behind) => {}
+                Some(SurvivorStatus::Survivor) => {
                     return Err(format!(
                         "newer import\nhint: --backup {holder} --anew\nhint: --ignore-survivor"
                     ));
@@ -195,9 +202,9 @@ impl SimulatedWorld {
                 warnings.push(DataWarning::NotCompared { holder, problem: "damaged".to_owned() });
             }
             Some(Some(database)) if database.revision > source.backup.revision => {
-                match standing(database) {
-                    Standing::Behind => {}
-                    found @ (Standing::Survivor | Standing::Unknown)
+                match survivor_status(database) {
+                    SurvivorStatus::Behind => {}
+                    found @ (SurvivorStatus::Survivor | SurvivorStatus::Unknown)
                         if request.minds_survivors() =>
                     {
                         return Err(survivor_refusal(found, &warnings));
@@ -209,8 +216,8 @@ impl SimulatedWorld {
                 let older = database.survey(Vec::new());
                 let chosen =
                     source.database.survey(vec![Reference::of_sample(older.sample.clone())]);
-                let found = standing_of_older(&older, &chosen);
-                if found != Standing::Behind {
+                let found = status_of_older(&older, &chosen);
+                if found != SurvivorStatus::Behind {
                     warnings.push(other_data(holder, database.revision, Some(found)));
                 }
             }
@@ -233,9 +240,13 @@ impl SimulatedWorld {
     }
 }
 
-const fn other_data(holder: String, revision: u64, standing: Option<Standing>) -> DataWarning {
-    let cause = match standing {
-        Some(Standing::OtherBranch(cause)) => cause,
+const fn other_data(
+    holder: String,
+    revision: u64,
+    survivor_status: Option<SurvivorStatus>,
+) -> DataWarning {
+    let cause = match survivor_status {
+        Some(SurvivorStatus::OtherBranch(cause)) => cause,
         _ => Divergence::Unproved,
     };
     DataWarning::OtherData { holder, revision, cause }
@@ -263,8 +274,8 @@ fn with_hints(error: &BackupError) -> String {
     format!("{error}\nhint: {hints}")
 }
 
-fn survivor_refusal(standing: Standing, warnings: &[DataWarning]) -> String {
-    let mut text = format!("{standing:?}\nhint: --save-survivor\nhint: --ignore-survivor");
+fn survivor_refusal(survivor_status: SurvivorStatus, warnings: &[DataWarning]) -> String {
+    let mut text = format!("{survivor_status:?}\nhint: --save-survivor\nhint: --ignore-survivor");
 
     if warnings.iter().any(|it| matches!(it, DataWarning::LeftByRestore { .. })) {
         text += "\nhint: --at last-good --anew";

@@ -18,11 +18,11 @@ use crate::backup::formats::manifest::Source;
 use crate::backup::formats::run::SharedRun;
 use crate::backup::formats::settings::{Settings, members_checksum};
 use crate::backup::formats::trail::Mark;
+use crate::backup::history::catalog::{BackupCatalog, to_merge};
 use crate::backup::history::census::may_be_mass_deletion;
-use crate::backup::history::coverage::{Coverage, to_merge};
-use crate::backup::history::head::{Aim, Head};
 use crate::backup::history::past::{EtcdIdentity, Past};
 use crate::backup::history::placement::place_first;
+use crate::backup::history::restore_point::{RestorePoint, RestoreTarget};
 use crate::backup::history::retention::tests::backup;
 use crate::backup::history::survey::Reference;
 use crate::backup::{Backup, BackupError, FoldRecipe, Imported, ImportedKind, Retention};
@@ -57,29 +57,29 @@ impl Store {
     pub(super) fn listing(&self) -> Vec<Backup> {
         let mut backups: Vec<_> = self.backups.iter().rev().map(|it| it.backup.clone()).collect();
         backups.sort_by_key(|backup| Reverse(backup.time));
-        Coverage {
+        BackupCatalog {
             acceptance: self.acceptance,
             chosen: self.chosen.clone(),
-            ..Coverage::default()
+            ..BackupCatalog::default()
         }
         .mark(&mut backups, |_| false);
         backups
     }
 
-    pub(super) fn coverage(&self) -> Coverage {
+    pub(super) fn catalog(&self) -> BackupCatalog {
         let mut files = BTreeMap::<_, Vec<_>>::new();
         for segment in &self.segments {
             files.entry(&segment.chain).or_default().push(segment.file);
         }
         let finished = self.restores.iter().rev().filter(|shared| shared.has_quorum());
-        let coverage = Coverage {
+        let catalog = BackupCatalog {
             chains: files.into_iter().map(|(id, files)| Chain::new(id.clone(), files)).collect(),
             acceptance: self.acceptance,
             chosen: self.chosen.clone(),
             restores: finished.map(|shared| shared.run.clone()).collect(),
-            ..Coverage::default()
+            ..BackupCatalog::default()
         };
-        coverage.with_backups(self.listing())
+        catalog.with_backups(self.listing())
     }
 
     pub(super) fn newest_taken(&self) -> Option<&Snapshot> {
@@ -98,11 +98,11 @@ impl Store {
 
     pub(super) fn take(&mut self, database: &Database, now: Timestamp) -> Backup {
         let mut new = manifest(database, now);
-        let coverage = self.coverage();
-        let mut past = Past::new(&coverage, &|_| true);
+        let catalog = self.catalog();
+        let mut past = Past::new(&catalog, &|_| true);
         if past.as_ref().is_some_and(|past| past.previous.backup.cluster_id != new.cluster_id) {
             let etcd = EtcdIdentity { cluster_id: new.cluster_id, members: new.members() };
-            past = Past::of_other_cluster(&coverage, &|_| true, etcd);
+            past = Past::of_other_cluster(&catalog, &|_| true, etcd);
         }
         if let Some(mut past) = past {
             for tip in past.tips() {
@@ -145,8 +145,8 @@ impl Store {
     /// Returns the ids of the deleted backups.
     pub(super) fn prune(&mut self, retention: &Retention, now: Timestamp) -> Vec<String> {
         let listing = self.listing();
-        let coverage = self.coverage();
-        let needed = coverage.needed_backups();
+        let catalog = self.catalog();
+        let needed = catalog.needed_backups();
         let expired = retention.expired(&listing, now).into_iter().map(Backup::id);
         let expired: Vec<_> =
             expired.filter(|id| !needed.contains(*id)).map(str::to_owned).collect();
@@ -155,9 +155,9 @@ impl Store {
     }
 
     pub(super) fn tidy(&mut self, oldest: Timestamp, now: Timestamp) {
-        let coverage = self.coverage();
-        for mut chain in coverage.chains.clone() {
-            let expired = coverage.expired(&chain, oldest);
+        let catalog = self.catalog();
+        for mut chain in catalog.chains.clone() {
+            let expired = catalog.expired(&chain, oldest);
             self.remove(&chain.id, &expired);
             chain.files.retain(|file| !expired.contains(file));
             for group in to_merge(&chain, now) {
@@ -175,11 +175,16 @@ impl Store {
         self.segments.extract_if(.., |it| it.chain == *chain && files.contains(&it.file)).collect()
     }
 
-    pub(super) fn choose(&self, coverage: &Coverage, aim: Aim) -> Result<Snapshot, BackupError> {
-        let head = coverage.choose(aim)?.expect("each day begins with a backup");
-        let chosen = self.open_head(coverage, &head);
-        let earlier = coverage.before_recorded_deletion(aim, &head, &chosen.backup);
-        Ok(earlier.map_or(chosen, |earlier| self.open_head(coverage, &earlier)))
+    pub(super) fn choose(
+        &self,
+        catalog: &BackupCatalog,
+        restore_target: RestoreTarget,
+    ) -> Result<Snapshot, BackupError> {
+        let restore_point = catalog.choose(restore_target)?.expect("each day begins with a backup");
+        let chosen = self.open_restore_point(catalog, &restore_point);
+        let earlier =
+            catalog.before_recorded_deletion(restore_target, &restore_point, &chosen.backup);
+        Ok(earlier.map_or(chosen, |earlier| self.open_restore_point(catalog, &earlier)))
     }
 
     pub(super) fn open(&self, backup: &Backup) -> Snapshot {
@@ -187,16 +192,22 @@ impl Store {
         Snapshot { backup: backup.clone(), database: stored.database.clone(), recipe: None }
     }
 
-    fn open_head(&self, coverage: &Coverage, head: &Head<'_>) -> Snapshot {
-        match &head.stretch {
-            Some(stretch) => self.fold(coverage, stretch.chain, head.revision),
-            None => self.open(head.backup),
+    fn open_restore_point(
+        &self,
+        catalog: &BackupCatalog,
+        restore_point: &RestorePoint<'_>,
+    ) -> Snapshot {
+        match &restore_point.recorded_range {
+            Some(recorded_range) => {
+                self.fold(catalog, recorded_range.chain, restore_point.revision)
+            }
+            None => self.open(restore_point.backup),
         }
     }
 
-    pub(super) fn fold(&self, coverage: &Coverage, chain: &Chain, revision: u64) -> Snapshot {
+    pub(super) fn fold(&self, catalog: &BackupCatalog, chain: &Chain, revision: u64) -> Snapshot {
         let base =
-            coverage.bases(chain).into_iter().rfind(|base| base.revision <= revision).unwrap();
+            catalog.bases(chain).into_iter().rfind(|base| base.revision <= revision).unwrap();
         let mut database = self.open(base).database;
         let files = chain.after(base.revision);
         let writes = files.iter().flat_map(|file| &self.segment(&chain.id, *file).writes);

@@ -74,10 +74,10 @@ impl SimulatedWorld {
                 Ok(format!("deleted: {:?}", self.store.prune(&self.retention, self.now)))
             }
             Command::List | Command::Verify => {
-                let coverage = self.store.coverage();
-                let recorded = coverage.recorded("main");
-                let mut lines: Vec<_> = coverage.backups.iter().map(ToString::to_string).collect();
-                lines.push(coverage.branches().to_string());
+                let catalog = self.store.catalog();
+                let recorded = catalog.recorded("main");
+                let mut lines: Vec<_> = catalog.backups.iter().map(ToString::to_string).collect();
+                lines.push(catalog.branches().to_string());
                 if recorded.is_whole() {
                     Ok(lines.join("\n"))
                 } else {
@@ -95,8 +95,8 @@ impl SimulatedWorld {
                 .take(self.spare.as_ref().ok_or("no copy runs")?, self.now)
                 .to_string()),
             Command::AcceptBranch(id) => {
-                let cluster = self.store.coverage().backup(id).ok_or("no such backup")?.cluster_id;
-                self.store.chosen = self.store.coverage().choosing(cluster);
+                let cluster = self.store.catalog().backup(id).ok_or("no such backup")?.cluster_id;
+                self.store.chosen = self.store.catalog().choosing(cluster);
                 Ok("accepted".to_owned())
             }
             // The rest needs files and processes, so only the real world tests it.
@@ -213,8 +213,8 @@ impl World for SimulatedWorld {
     }
 
     fn restore_by_hand(&mut self, hosts: &[Host], backup: &str) -> WorldResult {
-        let coverage = self.store.coverage();
-        let old = self.store.open(coverage.backup(backup).ok_or("no such backup")?).database;
+        let catalog = self.store.catalog();
+        let old = self.store.open(catalog.backup(backup).ok_or("no such backup")?).database;
         let revision = old.revision + 1_000_000_000;
         let database = Some(old.restored(hosts, Database::empty(hosts).cluster_id, revision));
         for host in hosts {

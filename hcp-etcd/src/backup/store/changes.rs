@@ -8,7 +8,7 @@ use object_store::path::Path;
 use super::BackupStore;
 use crate::backup::formats::batch::Arrived;
 use crate::backup::formats::error::not_recorded;
-use crate::backup::history::coverage::Coverage;
+use crate::backup::history::catalog::BackupCatalog;
 use crate::backup::{BackupError, ChangeKind, Changes, Recorded, RecordedChange};
 
 impl BackupStore {
@@ -24,7 +24,7 @@ impl BackupStore {
     ) -> Result<Changes<K>, BackupError> {
         let mut lists = 0;
         loop {
-            let listed = self.coverage(cluster).await?;
+            let listed = self.catalog(cluster).await?;
             match self.changes_in(cluster, &listed, &mut name).await {
                 Err(error) if self.is_overtaken(cluster, &listed, &error, &mut lists).await => {}
                 changes => return changes,
@@ -35,14 +35,14 @@ impl BackupStore {
     async fn changes_in<K>(
         &self,
         cluster: &str,
-        coverage: &Coverage,
+        catalog: &BackupCatalog,
         mut name: impl FnMut(&[u8]) -> Option<K>,
     ) -> Result<Changes<K>, BackupError> {
-        if coverage.chains.is_empty() {
+        if catalog.chains.is_empty() {
             return Err(not_recorded("no change is recorded; start a recorder", None));
         }
-        let mut chains: Vec<_> = coverage.chains.iter().collect();
-        chains.sort_by_key(|chain| (!coverage.is_superseded(chain), chain.id.began));
+        let mut chains: Vec<_> = catalog.chains.iter().collect();
+        chains.sort_by_key(|chain| (!catalog.is_superseded(chain), chain.id.began));
         let (mut list, mut unread) = (Vec::new(), Vec::new());
         for chain in chains {
             let (folder, mut reached) = (chain.id.directory(cluster), 0);
@@ -72,7 +72,7 @@ impl BackupStore {
                 }
             }
         }
-        let Recorded { spans, unusable } = coverage.recorded(cluster);
+        let Recorded { spans, unusable } = catalog.recorded(cluster);
         unread.extend(unusable.iter().map(ToString::to_string));
         Ok(Changes { list, spans, unread })
     }

@@ -5,8 +5,8 @@ use std::fmt;
 use super::target::Target;
 use super::{BackupStore, LocalFold};
 use crate::backup::formats::error::not_recorded;
-use crate::backup::history::coverage::Coverage;
-use crate::backup::history::head::{Aim, Head};
+use crate::backup::history::catalog::BackupCatalog;
+use crate::backup::history::restore_point::{RestorePoint, RestoreTarget};
 use crate::backup::{Backup, BackupError, Branches, DataWarning, FoldRecipe, Moment};
 
 /// The data that a restore asks for.
@@ -68,8 +68,8 @@ impl BackupStore {
             }
             DataChoice::At(moment) => *moment,
         };
-        match Aim::of(moment) {
-            Some(aim) => Box::pin(self.choose_newest(cluster, aim)).await,
+        match RestoreTarget::of(moment) {
+            Some(restore_target) => Box::pin(self.choose_newest(cluster, restore_target)).await,
             None => Ok(self.fold_locally(cluster, moment).await?.into()),
         }
     }
@@ -79,18 +79,18 @@ impl BackupStore {
     /// # Errors
     /// [`BackupError::Store`] if the store cannot list its files.
     pub async fn branches(&self, cluster: &str) -> Result<Branches, BackupError> {
-        Ok(self.coverage(cluster).await?.branches())
+        Ok(self.catalog(cluster).await?.branches())
     }
 
     pub(in crate::backup) async fn choose_newest(
         &self,
         cluster: &str,
-        aim: Aim,
+        restore_target: RestoreTarget,
     ) -> Result<Chosen, BackupError> {
         let mut lists = 0;
         loop {
-            let listed = self.coverage(cluster).await?;
-            match Box::pin(self.choose_among(cluster, &listed, aim)).await {
+            let listed = self.catalog(cluster).await?;
+            match Box::pin(self.choose_among(cluster, &listed, restore_target)).await {
                 Err(error) if self.is_overtaken(cluster, &listed, &error, &mut lists).await => {}
                 chosen => return chosen,
             }
@@ -100,10 +100,10 @@ impl BackupStore {
     async fn choose_among(
         &self,
         cluster: &str,
-        coverage: &Coverage,
-        aim: Aim,
+        catalog: &BackupCatalog,
+        restore_target: RestoreTarget,
     ) -> Result<Chosen, BackupError> {
-        let Some(head) = coverage.choose(aim)? else {
+        let Some(restore_point) = catalog.choose(restore_target)? else {
             let problem =
                 format!("the store has no backup of {cluster}; check the name and the store");
             let file = self.unstored_backup(cluster).cloned();
@@ -111,29 +111,35 @@ impl BackupStore {
                 .map(|backup| self.stored(backup))
                 .ok_or_else(|| not_recorded(problem, None));
         };
-        let mut chosen = self.open_head(coverage, &head).await?;
-        if let Some(earlier) = coverage.before_recorded_deletion(aim, &head, &chosen.backup) {
-            chosen = self.open_head(coverage, &earlier).await?;
+        let mut chosen = self.open_restore_point(catalog, &restore_point).await?;
+        if let Some(earlier) =
+            catalog.before_recorded_deletion(restore_target, &restore_point, &chosen.backup)
+        {
+            chosen = self.open_restore_point(catalog, &earlier).await?;
         }
-        chosen.warnings = coverage.warnings(&chosen.backup, Some(aim));
+        chosen.warnings = catalog.warnings(&chosen.backup, Some(restore_target));
         Ok(chosen)
     }
 
-    async fn open_head(&self, coverage: &Coverage, head: &Head<'_>) -> Result<Chosen, BackupError> {
-        if let Some(stretch) = &head.stretch {
-            self.check_no_rival(coverage, stretch, Moment::Latest).await?;
-            let target = Target::new(coverage, stretch, head.revision);
+    async fn open_restore_point(
+        &self,
+        catalog: &BackupCatalog,
+        restore_point: &RestorePoint<'_>,
+    ) -> Result<Chosen, BackupError> {
+        if let Some(recorded_range) = &restore_point.recorded_range {
+            self.check_no_rival(catalog, recorded_range, Moment::Latest).await?;
+            let target = Target::new(catalog, recorded_range, restore_point.revision);
             return Ok(Box::pin(self.fold_target(&target, None)).await?.into());
         }
-        if let Some(newest) = coverage.stretches().first()
-            && !coverage.recorded(&head.backup.cluster).unusable.is_empty()
+        if let Some(newest) = catalog.recorded_ranges().first()
+            && !catalog.recorded(&restore_point.backup.cluster).unusable.is_empty()
         {
-            self.check_no_rival(coverage, newest, Moment::Latest).await?;
+            self.check_no_rival(catalog, newest, Moment::Latest).await?;
         }
-        // A coverage corrects the revision of an empty etcd, but a reader needs the stored manifest.
-        let stored = self.get(&head.backup.cluster, head.backup.id()).await?;
-        let revision = stored.map_or(head.revision, |stored| stored.revision);
-        Ok(self.stored(Backup { revision, ..head.backup.clone() }))
+        // A catalog corrects the revision of an empty etcd, but a reader needs the stored manifest.
+        let stored = self.get(&restore_point.backup.cluster, restore_point.backup.id()).await?;
+        let revision = stored.map_or(restore_point.revision, |stored| stored.revision);
+        Ok(self.stored(Backup { revision, ..restore_point.backup.clone() }))
     }
 
     fn stored(&self, backup: Backup) -> Chosen {

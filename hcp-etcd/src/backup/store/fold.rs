@@ -17,9 +17,9 @@ use crate::backup::formats::codec::Encoding;
 use crate::backup::formats::error::{damaged, unusable_file};
 use crate::backup::formats::manifest::new_file;
 use crate::backup::formats::trail::{Mark, Seam};
+use crate::backup::history::catalog::{BackupCatalog, EMPTY};
 use crate::backup::history::census::may_be_mass_deletion;
-use crate::backup::history::coverage::{Coverage, EMPTY};
-use crate::backup::history::head::Aim;
+use crate::backup::history::restore_point::RestoreTarget;
 use crate::backup::history::survey::{Reference, Survey};
 use crate::backup::store::scratch::unnamed_file;
 use crate::backup::store::segment::Segment;
@@ -73,7 +73,7 @@ impl BackupStore {
         self.signatures.check_writable()?;
         let mut lists = 0;
         loop {
-            let listed = self.coverage(cluster).await?;
+            let listed = self.catalog(cluster).await?;
             match Box::pin(self.store_fold(&listed, moment)).await {
                 Err(error) if self.is_overtaken(cluster, &listed, &error, &mut lists).await => {}
                 folded => return folded,
@@ -81,8 +81,12 @@ impl BackupStore {
         }
     }
 
-    async fn store_fold(&self, coverage: &Coverage, moment: Moment) -> Result<Backup, BackupError> {
-        let target = Box::pin(self.target(coverage, moment)).await?;
+    async fn store_fold(
+        &self,
+        catalog: &BackupCatalog,
+        moment: Moment,
+    ) -> Result<Backup, BackupError> {
+        let target = Box::pin(self.target(catalog, moment)).await?;
         let Target { bases, whole, .. } = &target;
         let is_same = |it: &&Backup| {
             let is_of_chain = |folded: &Folded| {
@@ -92,7 +96,7 @@ impl BackupStore {
                 && it.has_attachment() == whole.is_some()
                 && it.folded.as_deref().is_some_and(is_of_chain)
         };
-        let same: Vec<_> = coverage.backups.iter().filter(is_same).collect();
+        let same: Vec<_> = catalog.backups.iter().filter(is_same).collect();
         for earlier in same {
             match Box::pin(self.check(earlier)).await {
                 Err(error @ BackupError::Damaged { .. }) => warn!(%error, "this fold is not used"),
@@ -115,20 +119,23 @@ impl BackupStore {
     /// Finds the target of a moment. Only a fold shows a mass deletion that no backup has seen.
     pub(super) async fn target<'a>(
         &self,
-        coverage: &'a Coverage,
+        catalog: &'a BackupCatalog,
         moment: Moment,
     ) -> Result<Target<'a>, BackupError> {
-        let target = self.listed_target(coverage, moment).await?;
+        let target = self.listed_target(catalog, moment).await?;
         if moment == Moment::LastGood
-            && let Ok(Some(head)) = coverage.head(Aim::LAST_GOOD)
+            && let Ok(Some(restore_point)) = catalog.restore_point(RestoreTarget::LAST_GOOD)
         {
             let (end, _) = Box::pin(self.build(&target, OldValues::Dropped)).await?;
-            if let Some(good) = coverage.before_recorded_deletion(Aim::LAST_GOOD, &head, &end) {
-                let stretch = good.stretch.map_or_else(|| coverage.find(moment), Ok)?;
-                if !stretch.has_revision(good.revision) {
-                    return Err(coverage.no_span(moment));
+            if let Some(good) =
+                catalog.before_recorded_deletion(RestoreTarget::LAST_GOOD, &restore_point, &end)
+            {
+                let recorded_range =
+                    good.recorded_range.map_or_else(|| catalog.find(moment), Ok)?;
+                if !recorded_range.has_revision(good.revision) {
+                    return Err(catalog.no_span(moment));
                 }
-                return Ok(Target::new(coverage, &stretch, good.revision));
+                return Ok(Target::new(catalog, &recorded_range, good.revision));
             }
         }
         Ok(target)
@@ -160,7 +167,7 @@ impl BackupStore {
     ) -> Result<(Index, Backup), BackupError> {
         let mut lists = 0;
         let (backup, Verified { file, .. }) = loop {
-            let listed = self.coverage(cluster).await?;
+            let listed = self.catalog(cluster).await?;
             let building =
                 async { self.build(&self.target(&listed, moment).await?, OldValues::Kept).await };
             match Box::pin(building).await {

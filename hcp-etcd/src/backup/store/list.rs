@@ -12,7 +12,7 @@ use tracing::warn;
 
 use crate::backup::formats::loss::Acceptance;
 use crate::backup::formats::manifest::{StoredFile, directory, id_of, is_snapshot, stem_of};
-use crate::backup::history::coverage::Coverage;
+use crate::backup::history::catalog::BackupCatalog;
 use crate::backup::{Backup, BackupError, Flaw, Flawed, Listing};
 use crate::clock::{Clock, SystemClock};
 use crate::time::after;
@@ -240,7 +240,7 @@ impl BackupStore {
         let acceptance = self.acceptance(cluster, &files).await;
         let steps = self.clock_steps(&files).await;
         let chosen = self.chosen_clusters(cluster, &files).await;
-        Coverage { steps, acceptance, chosen, ..Coverage::default() }
+        BackupCatalog { steps, acceptance, chosen, ..BackupCatalog::default() }
             .mark(&mut backups, |backup| backup.is_from_future(now));
         flawed.extend(lost_manifest(cluster, &files, now));
         flawed.sort_by(|a, b| b.manifest.cmp(&a.manifest));

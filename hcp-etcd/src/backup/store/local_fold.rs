@@ -15,7 +15,7 @@ use super::fold::OldValues;
 use super::target::Target;
 use crate::backup::formats::error::not_recorded;
 use crate::backup::formats::pipe::PIECE;
-use crate::backup::history::coverage::Coverage;
+use crate::backup::history::catalog::BackupCatalog;
 use crate::backup::{Backup, BackupError, FoldRecipe, Moment};
 
 /// A fold in a file without a name, which lasts as long as a clone of its `store`.
@@ -93,7 +93,7 @@ impl BackupStore {
     ) -> Result<LocalFold, BackupError> {
         let mut lists = 0;
         loop {
-            let listed = self.coverage(cluster).await?;
+            let listed = self.catalog(cluster).await?;
             match Box::pin(self.build_unstored(&listed, wanted)).await {
                 Err(error) if self.is_overtaken(cluster, &listed, &error, &mut lists).await => {}
                 built => return built,
@@ -103,16 +103,14 @@ impl BackupStore {
 
     async fn build_unstored(
         &self,
-        coverage: &Coverage,
+        catalog: &BackupCatalog,
         wanted: Wanted<'_>,
     ) -> Result<LocalFold, BackupError> {
         match wanted {
             Wanted::Moment(moment) => {
-                self.fold_target(&self.target(coverage, moment).await?, None).await
+                self.fold_target(&self.target(catalog, moment).await?, None).await
             }
-            Wanted::Again(recipe) => {
-                self.fold_target(&recipe.target(coverage)?, Some(recipe)).await
-            }
+            Wanted::Again(recipe) => self.fold_target(&recipe.target(catalog)?, Some(recipe)).await,
         }
     }
 
@@ -182,15 +180,15 @@ impl BackupStore {
 }
 
 impl FoldRecipe {
-    fn target<'a>(&self, coverage: &'a Coverage) -> Result<Target<'a>, BackupError> {
-        let stretch = coverage.stretch_of(self).ok_or_else(|| {
+    fn target<'a>(&self, catalog: &'a BackupCatalog) -> Result<Target<'a>, BackupError> {
+        let recorded_range = catalog.recorded_range_of(self).ok_or_else(|| {
             let problem = format!("the store no longer has revision {}", self.revision);
             not_recorded(problem, None)
         })?;
-        let mut target = Target::new(coverage, &stretch, self.revision);
+        let mut target = Target::new(catalog, &recorded_range, self.revision);
         target.bases.sort_by_key(|base| base.id() != self.base);
         target.whole = self.whole.as_ref().and_then(|id| {
-            coverage.backups.iter().find(|backup| backup.id() == id).or(target.whole)
+            catalog.backups.iter().find(|backup| backup.id() == id).or(target.whole)
         });
         Ok(target)
     }

@@ -37,7 +37,7 @@ impl BackupStore {
     pub async fn accept_branch(&self, backup: &Backup) -> Result<(), BackupError> {
         self.signatures.check_writable()?;
         let cluster = &backup.cluster;
-        let chosen = Box::pin(self.coverage(cluster)).await?.choosing(backup.cluster_id);
+        let chosen = Box::pin(self.catalog(cluster)).await?.choosing(backup.cluster_id);
         self.put_record(&branch_path(cluster), &chosen).await
     }
 
@@ -73,7 +73,7 @@ impl BackupStore {
         let mut steps = Vec::new();
         for file in files {
             if file.location.extension() == Some(step::EXTENSION) {
-                // The coverage of the recording names a record that cannot be read.
+                // The catalog of the recording names a record that cannot be read.
                 steps.extend(self.record::<ClockStep>(&file.location, files).await.ok().flatten());
             }
         }

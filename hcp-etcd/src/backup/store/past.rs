@@ -57,12 +57,12 @@ impl BackupStore {
             found = self.find(cluster).await?;
         }
         let chains = self.permitted_chains(cluster).await?;
-        let coverage = self.coverage_of(cluster, chains, &found).await?;
+        let catalog = self.catalog_of(cluster, chains, &found).await?;
         found.into_listing()?;
         let counts = |backup: &Backup| is_taken_of(backup, openshift_id);
         let mut past = match etcd {
-            Some(etcd) => Past::of_other_cluster(&coverage, &counts, etcd),
-            None => Past::new(&coverage, &counts),
+            Some(etcd) => Past::of_other_cluster(&catalog, &counts, etcd),
+            None => Past::new(&catalog, &counts),
         };
         for tip in past.as_mut().map(Past::tips).unwrap_or_default() {
             self.read_marks(tip).await;

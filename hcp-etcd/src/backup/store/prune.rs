@@ -203,8 +203,8 @@ impl BackupStore {
         }
         if !expired.is_empty() {
             let chains = self.permitted_chains(cluster).await?;
-            let coverage = Box::pin(self.coverage_of(cluster, chains, found)).await?;
-            let needed = coverage.needed_backups();
+            let catalog = Box::pin(self.catalog_of(cluster, chains, found)).await?;
+            let needed = catalog.needed_backups();
             expired.retain(|backup| !needed.contains(backup.id()));
         }
         Ok(expired)

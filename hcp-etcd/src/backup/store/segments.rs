@@ -15,7 +15,7 @@ use crate::backup::formats::batch::Batch;
 use crate::backup::formats::chain::{Chain, ChainId, SegmentFile, chains_of};
 use crate::backup::formats::last_proof::LastProof;
 use crate::backup::formats::step::{self, ClockStep};
-use crate::backup::history::coverage::Coverage;
+use crate::backup::history::catalog::BackupCatalog;
 use crate::backup::store::segment::{Header, LARGEST, Segment};
 use crate::backup::{Backup, BackupError, Recorded, SegmentCheck, UnprovedSeam, Unusable};
 use crate::health::HashKv;
@@ -43,11 +43,11 @@ impl BackupStore {
         cluster: &str,
         backups: &[Backup],
     ) -> Result<Recorded, BackupError> {
-        let mut coverage = self.chains(cluster).await?;
-        if !coverage.chains.is_empty() {
-            self.add_records(cluster, &mut coverage, &self.files(cluster).await?).await?;
+        let mut catalog = self.chains(cluster).await?;
+        if !catalog.chains.is_empty() {
+            self.add_records(cluster, &mut catalog, &self.files(cluster).await?).await?;
         }
-        Ok(coverage.with_backups(backups.to_vec()).recorded(cluster))
+        Ok(catalog.with_backups(backups.to_vec()).recorded(cluster))
     }
 
     /// Reads all segments, and returns the damage of each file that fails its digest or its signature. Needs no private key.
@@ -81,7 +81,7 @@ impl BackupStore {
     pub(super) async fn is_overtaken(
         &self,
         cluster: &str,
-        listed: &Coverage,
+        listed: &BackupCatalog,
         error: &BackupError,
         lists: &mut u8,
     ) -> bool {
@@ -99,7 +99,7 @@ impl BackupStore {
     async fn verify_listed(
         &self,
         cluster: &str,
-        listed: &Coverage,
+        listed: &BackupCatalog,
     ) -> Result<SegmentCheck, BackupError> {
         let mut check = SegmentCheck::default();
         for chain in &listed.chains {
@@ -123,34 +123,40 @@ impl BackupStore {
         Ok(check)
     }
 
-    pub(in crate::backup) async fn coverage(&self, cluster: &str) -> Result<Coverage, BackupError> {
+    pub(in crate::backup) async fn catalog(
+        &self,
+        cluster: &str,
+    ) -> Result<BackupCatalog, BackupError> {
         // A backup that is taken meanwhile must not be missing for its new chain.
         let chains = self.chains(cluster).await?;
         let found = self.find(cluster).await?;
         self.signatures.notice(&found.files);
-        let coverage = self.coverage_of(cluster, chains, &found).await?;
-        found.into_listing().map(|_| coverage)
+        let catalog = self.catalog_of(cluster, chains, &found).await?;
+        found.into_listing().map(|_| catalog)
     }
 
     /// Adds the backups and the records to the result of [`chains`](Self::chains).
-    pub(super) async fn coverage_of(
+    pub(super) async fn catalog_of(
         &self,
         cluster: &str,
-        mut coverage: Coverage,
+        mut catalog: BackupCatalog,
         found: &Found,
-    ) -> Result<Coverage, BackupError> {
-        self.add_records(cluster, &mut coverage, &found.files).await?;
-        coverage.acceptance = found.acceptance;
-        coverage.flawed.clone_from(&found.flawed);
-        Ok(coverage.with_backups(found.backups.clone()))
+    ) -> Result<BackupCatalog, BackupError> {
+        self.add_records(cluster, &mut catalog, &found.files).await?;
+        catalog.acceptance = found.acceptance;
+        catalog.flawed.clone_from(&found.flawed);
+        Ok(catalog.with_backups(found.backups.clone()))
     }
 
     /// Does the same as [`chains`](Self::chains) for a job that may lack the permission to list them.
-    pub(super) async fn permitted_chains(&self, cluster: &str) -> Result<Coverage, BackupError> {
+    pub(super) async fn permitted_chains(
+        &self,
+        cluster: &str,
+    ) -> Result<BackupCatalog, BackupError> {
         match self.chains(cluster).await {
             Err(error) if error.is_forbidden() => {
                 warn!(target: "hcp_etcd::unchecked", cluster, %error, "not checked for recorded changes");
-                Ok(Coverage::default())
+                Ok(BackupCatalog::default())
             }
             listed => listed,
         }
@@ -159,15 +165,15 @@ impl BackupStore {
     async fn add_records(
         &self,
         cluster: &str,
-        coverage: &mut Coverage,
+        catalog: &mut BackupCatalog,
         files: &[ObjectMeta],
     ) -> Result<(), BackupError> {
-        coverage.restores = Box::pin(self.finished_restores(cluster, files)).await?;
-        coverage.chosen = self.chosen_clusters(cluster, files).await;
+        catalog.restores = Box::pin(self.finished_restores(cluster, files)).await?;
+        catalog.chosen = self.chosen_clusters(cluster, files).await;
         let path = LastProof::path(cluster);
         if entry_of(&path, files).is_some() {
             match self.record(&path, files).await {
-                Ok(proof) => coverage.last_proof = proof,
+                Ok(proof) => catalog.last_proof = proof,
                 Err(error) if error.is_retryable() => return Err(error),
                 // The span then ends with its last segment.
                 Err(error) => {
@@ -178,17 +184,20 @@ impl BackupStore {
         for ObjectMeta { location, .. } in files {
             if location.extension() == Some(step::EXTENSION) {
                 match self.record::<ClockStep>(location, files).await {
-                    Ok(step) => coverage.steps.extend(step),
+                    Ok(step) => catalog.steps.extend(step),
                     Err(error) if error.is_retryable() => return Err(error),
-                    Err(_) => coverage.unknown.push(Unusable::Unreadable(location.to_string())),
+                    Err(_) => catalog.unknown.push(Unusable::Unreadable(location.to_string())),
                 }
             }
         }
         Ok(())
     }
 
-    /// Returns a coverage with only the chains.
-    pub(in crate::backup) async fn chains(&self, cluster: &str) -> Result<Coverage, BackupError> {
+    /// Returns a catalog with only the chains.
+    pub(in crate::backup) async fn chains(
+        &self,
+        cluster: &str,
+    ) -> Result<BackupCatalog, BackupError> {
         let root = chains_of(cluster);
         let listed: Vec<_> =
             self.ask("list", &root, self.objects.list(Some(&root)).try_collect()).await?;
@@ -205,10 +214,10 @@ impl BackupStore {
                 (None, ..) => unknown.extend([format!("{root}/{}", folder.as_ref())]),
             }
         }
-        Ok(Coverage {
+        Ok(BackupCatalog {
             chains: chains.into_iter().map(|(id, files)| Chain::new(id, files)).collect(),
             unknown: unknown.into_iter().map(Unusable::UnknownName).collect(),
-            ..Coverage::default()
+            ..BackupCatalog::default()
         })
     }
 

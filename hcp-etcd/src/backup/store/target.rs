@@ -9,7 +9,7 @@ use super::BackupStore;
 use crate::backup::formats::batch::Arrived;
 use crate::backup::formats::chain::{Chain, SegmentFile};
 use crate::backup::formats::error::not_recorded;
-use crate::backup::history::coverage::{Coverage, Stretch};
+use crate::backup::history::catalog::{BackupCatalog, RecordedRange};
 use crate::backup::history::timeline::{self, Arrivals, Cause, Doubt};
 use crate::backup::{Backup, BackupError, Moment};
 
@@ -31,66 +31,74 @@ pub(super) struct Target<'a> {
 /// A search for the revisions of times, which reads each file once.
 struct Search<'s, 'a> {
     store: &'s BackupStore,
-    coverage: &'a Coverage,
+    catalog: &'a BackupCatalog,
     read: BTreeMap<Path, Vec<Arrivals>>,
 }
 
 impl<'a> Target<'a> {
-    pub(super) fn new(coverage: &'a Coverage, stretch: &Stretch<'a>, revision: u64) -> Self {
-        let mut bases = coverage.bases(stretch.chain);
-        bases.retain(|base| (stretch.base.revision..=revision).contains(&base.revision));
+    pub(super) fn new(
+        catalog: &'a BackupCatalog,
+        recorded_range: &RecordedRange<'a>,
+        revision: u64,
+    ) -> Self {
+        let mut bases = catalog.bases(recorded_range.chain);
+        bases.retain(|base| (recorded_range.base.revision..=revision).contains(&base.revision));
         bases.reverse();
         // After a gap, the chain begins with a backup of etcd alone.
-        let earlier = coverage.backups.iter().filter(|backup| {
+        let earlier = catalog.backups.iter().filter(|backup| {
             backup.imported.is_none()
-                && backup.openshift_id == stretch.base.openshift_id
-                && backup.time <= stretch.base.time
+                && backup.openshift_id == recorded_range.base.openshift_id
+                && backup.time <= recorded_range.base.time
         });
         let whole = bases.iter().copied().chain(earlier).find(|backup| backup.has_attachment());
         let is_foreign = |backup: &&Backup| {
             backup.loss.is_some()
-                && stretch.chain.has_base(backup)
-                && !coverage.is_base(backup, stretch.chain)
+                && recorded_range.chain.has_base(backup)
+                && !catalog.is_base(backup, recorded_range.chain)
                 && bases
                     .first()
                     .is_some_and(|best| (best.revision..=revision).contains(&backup.revision))
         };
         let foreign =
-            coverage.backups.iter().filter(is_foreign).map(|it| it.id().to_owned()).collect();
-        Self { chain: stretch.chain, revision, bases, foreign, whole }
+            catalog.backups.iter().filter(is_foreign).map(|it| it.id().to_owned()).collect();
+        Self { chain: recorded_range.chain, revision, bases, foreign, whole }
     }
 }
 
 impl BackupStore {
     pub(super) async fn listed_target<'a>(
         &self,
-        coverage: &'a Coverage,
+        catalog: &'a BackupCatalog,
         moment: Moment,
     ) -> Result<Target<'a>, BackupError> {
         let revision = match moment {
             Moment::Latest | Moment::LastGood => None,
             Moment::Revision(revision) => Some(revision),
             Moment::Time(time) => {
-                let mut search = Search { store: self, coverage, read: BTreeMap::new() };
+                let mut search = Search { store: self, catalog, read: BTreeMap::new() };
                 match search.revision_at(time).await? {
                     Ok(revision) => Some(revision),
                     Err(doubt) => return Err(search.refusal(time, doubt).await),
                 }
             }
         };
-        let stretch = coverage.find(moment)?;
-        self.check_no_rival(coverage, &stretch, moment).await?;
-        Ok(Target::new(coverage, &stretch, revision.unwrap_or(stretch.span.last_revision)))
+        let recorded_range = catalog.find(moment)?;
+        self.check_no_rival(catalog, &recorded_range, moment).await?;
+        Ok(Target::new(
+            catalog,
+            &recorded_range,
+            revision.unwrap_or(recorded_range.span.last_revision),
+        ))
     }
 
     /// Fails if the moment may mean another cluster that was recorded at the same time.
     pub(super) async fn check_no_rival(
         &self,
-        coverage: &Coverage,
-        own: &Stretch<'_>,
+        catalog: &BackupCatalog,
+        own: &RecordedRange<'_>,
         moment: Moment,
     ) -> Result<(), BackupError> {
-        for other in coverage.stretches() {
+        for other in catalog.recorded_ranges() {
             let has_same_ids = other.chain.id.owner == own.chain.id.owner;
             let may_be_meant = match moment {
                 Moment::Latest | Moment::LastGood => true,
@@ -98,10 +106,11 @@ impl BackupStore {
                 Moment::Revision(revision) => !has_same_ids || other.has_revision(revision),
             };
             if may_be_meant
-                && coverage.are_simultaneous(own, &other)
+                && catalog.are_simultaneous(own, &other)
                 && !(has_same_ids && self.agree(own, &other).await?)
             {
-                let folders = [own, &other].map(|stretch| stretch.folder().to_string());
+                let folders =
+                    [own, &other].map(|recorded_range| recorded_range.folder().to_string());
                 return Err(BackupError::TwoClusters { folders });
             }
         }
@@ -109,7 +118,11 @@ impl BackupStore {
     }
 
     /// Returns `true` if two spans have the same last common revisions, as those of one etcd do.
-    async fn agree(&self, a: &Stretch<'_>, b: &Stretch<'_>) -> Result<bool, BackupError> {
+    async fn agree(
+        &self,
+        a: &RecordedRange<'_>,
+        b: &RecordedRange<'_>,
+    ) -> Result<bool, BackupError> {
         let last = a.span.last_revision.min(b.span.last_revision);
         for (earlier, later) in [(a, b), (b, a)] {
             if later.span.first_revision == last {
@@ -153,11 +166,11 @@ impl BackupStore {
 impl Search<'_, '_> {
     /// A backup can have writes from after its time. So only the segments decide about a time.
     async fn revision_at(&mut self, time: Timestamp) -> Result<Result<u64, Doubt>, BackupError> {
-        if let Some(doubt) = self.coverage.doubt_at(time) {
+        if let Some(doubt) = self.catalog.doubt_at(time) {
             return Ok(Err(doubt));
         }
-        let stretch = self.coverage.find(Moment::Time(time))?;
-        let (files, base) = (&stretch.files, stretch.base.revision);
+        let recorded_range = self.catalog.find(Moment::Time(time))?;
+        let (files, base) = (&recorded_range.files, recorded_range.base.revision);
         // The two differ only if a clock has stepped back within the chain.
         let first = files
             .iter()
@@ -167,7 +180,7 @@ impl Search<'_, '_> {
         let mut segments = Vec::new();
         for (index, file) in files.iter().enumerate().take(last + 1).rev() {
             let last_good = file.first.saturating_sub(1).max(base);
-            let read = self.arrivals(stretch.folder(), *file).await;
+            let read = self.arrivals(recorded_range.folder(), *file).await;
             segments.splice(..0, read.map_err(|error| interrupted(error, last_good))?);
             let mut arrivals = segments.iter().flat_map(|segment| &segment.revisions);
             if index <= first && arrivals.any(|(_, at)| *at <= time) {
@@ -218,7 +231,7 @@ impl Search<'_, '_> {
                     proved_after: after,
                 };
             }
-            Cause::NoSpan => self.coverage.no_span(Moment::Time(time)),
+            Cause::NoSpan => self.catalog.no_span(Moment::Time(time)),
             Cause::NotListening { last_good } => not_recorded(
                 format!("no recorder was running at {time}, so its revision is unknown"),
                 Some(last_good),

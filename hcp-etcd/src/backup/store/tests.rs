@@ -77,8 +77,8 @@ impl World {
     }
 
     async fn merge(&self) {
-        let coverage = self.store.coverage(PROD).await.unwrap();
-        self.store.tidy_segments(PROD, &coverage, Timestamp::MIN, Timestamp::MAX).await.unwrap();
+        let catalog = self.store.catalog(PROD).await.unwrap();
+        self.store.tidy_segments(PROD, &catalog, Timestamp::MIN, Timestamp::MAX).await.unwrap();
     }
 
     async fn damage(&self, random: &mut Rng) {
@@ -203,7 +203,7 @@ async fn a_merge_leaves_one_file_and_a_fold_is_never_the_newest_backup() {
     world.record(&mut random, None).await;
     world.record(&mut random, None).await;
     world.merge().await;
-    assert_eq!(world.store.coverage(PROD).await.unwrap().chains[0].files.len(), 1);
+    assert_eq!(world.store.catalog(PROD).await.unwrap().chains[0].files.len(), 1);
     let folded = world.store.fold(PROD, Moment::Latest).await.unwrap();
     assert_eq!(world.store.fold(PROD, Moment::Latest).await.unwrap(), folded);
     assert_eq!(world.store.read(&folded, "").await.unwrap(), world.states[REVISIONS]);

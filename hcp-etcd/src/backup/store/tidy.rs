@@ -8,22 +8,22 @@ use super::BackupStore;
 use super::segments::Sealed;
 use crate::backup::BackupError;
 use crate::backup::formats::chain::{Chain, SegmentFile};
-use crate::backup::history::coverage::{Coverage, slot, to_merge};
+use crate::backup::history::catalog::{BackupCatalog, slot, to_merge};
 
 impl BackupStore {
     /// Deletes the segments that no moment since `oldest` needs, and merges small files.
     pub(in crate::backup) async fn tidy_segments(
         &self,
         cluster: &str,
-        coverage: &Coverage,
+        catalog: &BackupCatalog,
         oldest: Timestamp,
         now: Timestamp,
     ) -> Result<(), BackupError> {
-        let steps = coverage.steps.iter().filter(|step| coverage.is_needless(step, oldest));
+        let steps = catalog.steps.iter().filter(|step| catalog.is_needless(step, oldest));
         let mut needless: Vec<_> = steps.map(|step| step.path(cluster)).collect();
-        let mut kept = coverage.chains.clone();
+        let mut kept = catalog.chains.clone();
         for chain in &mut kept {
-            let expired = coverage.expired(chain, oldest);
+            let expired = catalog.expired(chain, oldest);
             needless
                 .extend(expired.iter().map(|file| chain.id.directory(cluster).join(file.name())));
             chain.files.retain(|file| !expired.contains(file));

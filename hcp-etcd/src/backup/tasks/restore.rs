@@ -17,7 +17,7 @@ pub(crate) use self::joining::RestoredData;
 pub(crate) use self::review::{Findings, Review};
 use crate::backup::formats::refusal::RestoreRefusal;
 pub(crate) use crate::backup::formats::run::Run;
-use crate::backup::history::head::Aim;
+use crate::backup::history::restore_point::RestoreTarget;
 use crate::backup::{Backup, BackupError, BackupStore, Chosen, DataChoice, FoldRecipe, Scratch};
 use crate::snapshot::VerifiedSnapshot;
 use crate::topology::{EtcdUrl, MemberName};
@@ -70,12 +70,12 @@ impl RestoreRequest {
     }
 
     /// Returns `None` if the request names its data. `held` is the state of the last restore on a member.
-    pub(in crate::backup) fn aim(&self, held: RestoredData) -> Option<Aim> {
+    pub(in crate::backup) fn restore_target(&self, held: RestoredData) -> Option<RestoreTarget> {
         let DataChoice::At(moment) = self.data else { return None };
-        let aim = Aim::of(moment)?;
+        let restore_target = RestoreTarget::of(moment)?;
         let revokes = held == RestoredData::Unused
-            || self.anew && (aim.last_good || held == RestoredData::Served);
-        Some(Aim { revokes, ..aim })
+            || self.anew && (restore_target.last_good || held == RestoredData::Served);
+        Some(RestoreTarget { revokes, ..restore_target })
     }
 
     /// A person who names an earlier state knows that later writes are lost. A copy loses none.
@@ -124,8 +124,10 @@ impl Source {
     ) -> Result<Self, BackupError> {
         let cluster = &request.cluster;
         let Chosen { store, backup, recipe, .. } = match earlier {
-            None => match request.aim(held) {
-                Some(aim) => Box::pin(store.choose_newest(cluster, aim)).await?,
+            None => match request.restore_target(held) {
+                Some(restore_target) => {
+                    Box::pin(store.choose_newest(cluster, restore_target)).await?
+                }
                 None => Box::pin(store.choose(cluster, &request.data)).await?,
             },
             Some(Run { recipe: Some(recipe), .. }) => {

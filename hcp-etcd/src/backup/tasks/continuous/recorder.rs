@@ -462,9 +462,9 @@ impl Recorder {
             );
         }
         if matches!(*error, BackupError::Store { .. } | BackupError::File { .. })
-            && let Ok(coverage) = self.own_coverage().await
+            && let Ok(catalog) = self.own_coverage().await
         {
-            self.tidy(&coverage).await;
+            self.tidy(&catalog).await;
         }
         error
     }

@@ -12,7 +12,7 @@ use super::etcd::{Etcd, Live, Watch};
 use crate::backup::Backup;
 use crate::backup::formats::chain::ChainId;
 use crate::backup::formats::trail::{Mark, Seam, Trail};
-use crate::backup::history::coverage::{EMPTY, Stretch};
+use crate::backup::history::catalog::{EMPTY, RecordedRange};
 use crate::backup::store::segment::Header;
 use crate::grpc::feed::{Hashed, Revision};
 use crate::health::HashKv;
@@ -72,19 +72,19 @@ impl Start {
 
     /// Returns `None` if the last segment has nothing to compare with.
     pub(super) fn at_end(
-        stretch: &Stretch<'_>,
+        recorded_range: &RecordedRange<'_>,
         last: Header,
         beyond: Option<&Backup>,
     ) -> Option<Self> {
         let lineage = last.lineage?;
         let (mut marks, hash) = (lineage.marks, last.witness.or(lineage.seam.hash));
         let mark = marks.pop().filter(|mark| mark.0 == last.last)?;
-        let chain = stretch.chain.id.clone();
+        let chain = recorded_range.chain.id.clone();
         let cursor = Cursor {
             chain,
             mark,
-            proved: last.until.max(stretch.span.until),
-            born: stretch.base.born,
+            proved: last.until.max(recorded_range.span.until),
+            born: recorded_range.base.born,
         };
         let later_hash = beyond.and_then(|backup| backup.source().hash);
         Some(Self { cursor, marks, hash, later_hash, needs_hash: false })

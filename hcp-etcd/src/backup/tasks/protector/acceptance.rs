@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 
-use crate::backup::history::comeback::Fall;
+use crate::backup::history::rollback::ObservedRollback;
 use crate::backup::{Backup, Recording};
 use crate::diagnosis::{Diagnosis, LostHistory};
 use crate::snapshot::is_restored;
@@ -46,21 +46,21 @@ impl LossWatch {
 
 /// Remembers how far the store had come before the monitor saw etcd go back.
 #[derive(Default)]
-pub(super) struct FallWatch {
+pub(super) struct RollbackWatch {
     /// The time of the last probe without a lost history.
     calm: Option<Timestamp>,
     seen: Option<Timestamp>,
     stored: u64,
 }
 
-impl FallWatch {
+impl RollbackWatch {
     /// Returns the fall, if the monitor reports one now.
     pub(super) fn observe(
         &mut self,
         diagnosis: &Diagnosis,
         newest: Option<&Backup>,
         recording: &Recording,
-    ) -> Option<Fall> {
+    ) -> Option<ObservedRollback> {
         // A probe without a quorum reports no lost history, but keeps the mark.
         let has_fallen = diagnosis.high_water.is_some_and(|mark| mark.fell_to.is_some());
         if diagnosis.lost_history.is_none() && !has_fallen {
@@ -71,7 +71,7 @@ impl FallWatch {
         self.note_store(after, newest, recording);
         let Some(LostHistory::WentBack { was, is }) = diagnosis.lost_history else { return None };
         let seen = *self.seen.get_or_insert(diagnosis.at);
-        Some(Fall { was, is, after, seen, stored: self.stored })
+        Some(ObservedRollback { was, is, after, seen, stored: self.stored })
     }
 
     /// A later watch or backup may have the writes of the etcd that has gone back.
@@ -100,7 +100,7 @@ mod tests {
         let mut seen: Observation = serde_json::from_str(text).unwrap();
         let at = |second| Timestamp::from_second(second).unwrap();
         let mut history = History::default();
-        let mut watch = FallWatch::default();
+        let mut watch = RollbackWatch::default();
         for (second, served, watched_since, revision, expected) in
             [(10, 100, 5, 80, None), (11, 90, 5, 90, Some(90)), (13, 150, 12, 150, Some(90))]
         {

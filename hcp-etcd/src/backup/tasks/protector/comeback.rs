@@ -8,9 +8,9 @@ use tokio::time::{Instant, sleep};
 use tracing::warn;
 
 use super::Protector;
-use super::acceptance::{FallWatch, serves};
+use super::acceptance::{RollbackWatch, serves};
 use super::problems::Seen;
-use crate::backup::history::comeback::{Comeback, Fall};
+use crate::backup::history::rollback::{ObservedRollback, RollbackVerdict};
 use crate::backup::store::source::followed;
 use crate::backup::tasks::allowance::Allowance;
 use crate::backup::tasks::continuous::PERIODS;
@@ -19,25 +19,25 @@ use crate::{Acceptor, Client, Report};
 
 /// A fall that the monitor reports, and the present state of the monitor and of the recorder.
 #[derive(Clone)]
-pub(super) struct OpenFall {
-    fall: Fall,
+pub(super) struct OpenRollback {
+    rollback: ObservedRollback,
     report: Arc<Report>,
     recording: Recording,
 }
 
-impl OpenFall {
-    pub(super) fn find(watch: &mut FallWatch, seen: &Seen) -> Option<Self> {
+impl OpenRollback {
+    pub(super) fn find(watch: &mut RollbackWatch, seen: &Seen) -> Option<Self> {
         let report = seen.report.clone()?;
-        let fall = watch.observe(&report.diagnosis, seen.newest.as_ref(), &seen.recording)?;
-        Some(Self { fall, report, recording: seen.recording.clone() })
+        let rollback = watch.observe(&report.diagnosis, seen.newest.as_ref(), &seen.recording)?;
+        Some(Self { rollback, report, recording: seen.recording.clone() })
     }
 }
 
 impl Protector {
-    pub(super) async fn follow_falls(
+    pub(super) async fn follow_rollbacks(
         &self,
         client: &Client,
-        falls: Receiver<Option<OpenFall>>,
+        rollbacks: Receiver<Option<OpenRollback>>,
         acceptor: &Acceptor,
     ) -> Infallible {
         let store = self.store.clone().with_cache();
@@ -46,9 +46,11 @@ impl Protector {
         let mut doubted = None;
         loop {
             sleep(self.period).await;
-            let open = falls.borrow().clone().filter(|open| doubted != Some(open.fall.seen));
-            let Some(OpenFall { fall, report, recording }) = open else { continue };
-            if recording.proved < Some(fall.seen) || recording.revision < fall.was.revision {
+            let open =
+                rollbacks.borrow().clone().filter(|open| doubted != Some(open.rollback.seen));
+            let Some(OpenRollback { rollback, report, recording }) = open else { continue };
+            if recording.proved < Some(rollback.seen) || recording.revision < rollback.was.revision
+            {
                 continue;
             }
             // The scheduler and the recorder report a store that fails.
@@ -56,10 +58,10 @@ impl Protector {
             listing.backups.retain(|backup| backup.imported.is_none() && !backup.is_of_copy());
             let is_served =
                 listing.backups.first().is_some_and(|newest| serves(&report.diagnosis, newest));
-            match fall.comeback(&listing.backups) {
-                Comeback::Proved if is_served => acceptor.accept(),
-                Comeback::Doubted => doubted = Some(fall.seen),
-                Comeback::NeedsBackup
+            match rollback.verdict(&listing.backups) {
+                RollbackVerdict::Proved if is_served => acceptor.accept(),
+                RollbackVerdict::Doubted => doubted = Some(rollback.seen),
+                RollbackVerdict::NeedsBackup
                     if allowance.allows(self.period * PERIODS, Instant::now()) =>
                 {
                     allowance.spend(self.period * PERIODS, Instant::now());

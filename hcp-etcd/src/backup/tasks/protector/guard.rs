@@ -7,8 +7,8 @@ use tokio::sync::watch::{Receiver, Sender};
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use super::acceptance::{FallWatch, LossWatch, follows_restore};
-use super::comeback::OpenFall;
+use super::acceptance::{LossWatch, RollbackWatch, follows_restore};
+use super::comeback::OpenRollback;
 use super::problems::Seen;
 use super::{ProtectError, Protector};
 use crate::backup::tasks::continuous::PERIODS;
@@ -51,7 +51,7 @@ impl Protector {
         let acceptor = monitor.acceptor();
         let stored = Sender::new(None);
         let obstacle = Sender::new(None);
-        let falls = Sender::new(None);
+        let rollbacks = Sender::new(None);
         let newest = backups.subscribe();
         let failure = backups.problem();
         let progress = recorder.subscribe();
@@ -60,7 +60,7 @@ impl Protector {
         let publishing = async {
             let since = SystemClock.now();
             let mut loss = LossWatch::default();
-            let mut fall = FallWatch::default();
+            let mut rollback = RollbackWatch::default();
             loop {
                 let seen = Seen {
                     report: reports.borrow().clone(),
@@ -83,7 +83,7 @@ impl Protector {
                 {
                     acceptor.accept();
                 }
-                falls.send_replace(OpenFall::find(&mut fall, &seen));
+                rollbacks.send_replace(OpenRollback::find(&mut rollback, &seen));
                 self.state.publish(seen.judge(&self.schedule, self.period, SystemClock.now()));
                 sleep(self.period / 5).await;
             }
@@ -121,7 +121,7 @@ impl Protector {
             ended = parts => ended,
             never = publishing => never,
             never = Box::pin(self.follow_losses(&reports, &acceptor, &stored)) => match never {},
-            never = Box::pin(self.follow_falls(&client, falls.subscribe(), &acceptor)) => match never {},
+            never = Box::pin(self.follow_rollbacks(&client, rollbacks.subscribe(), &acceptor)) => match never {},
             never = Box::pin(self.check_restores(newest.clone(), &obstacle)) => match never {},
             never = Box::pin(self.follow_scale(&client, &reports, stop)) => match never {},
         }

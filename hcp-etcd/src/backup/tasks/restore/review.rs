@@ -9,10 +9,10 @@ use serde::Serialize;
 use super::{RestoreRequest, RestoredData, Source};
 use crate::backup::formats::error::unusable_file;
 use crate::backup::formats::sample::Sample;
-use crate::backup::history::coverage::Coverage;
-use crate::backup::history::head::Aim;
+use crate::backup::history::catalog::BackupCatalog;
+use crate::backup::history::restore_point::RestoreTarget;
 use crate::backup::history::survey::{Reference, Surveyed};
-use crate::backup::history::survivor::{Standing, before_raise, standing_of_older};
+use crate::backup::history::survivor::{SurvivorStatus, before_raise, status_of_older};
 use crate::backup::{
     Backup, BackupError, BackupStore, DataWarning, Divergence, RestoreRefusal, Survivor,
 };
@@ -23,8 +23,8 @@ pub(crate) struct Review<'a> {
     store: &'a BackupStore,
     request: &'a RestoreRequest,
     source: &'a Source,
-    coverage: Coverage,
-    aim: Aim,
+    catalog: BackupCatalog,
+    restore_target: RestoreTarget,
     /// The sample of the source. Only a database with a higher revision needs it.
     sample: Option<Sample>,
     pub(crate) findings: Findings,
@@ -46,24 +46,24 @@ impl<'a> Review<'a> {
         source: &'a Source,
         held: RestoredData,
     ) -> Result<Self, BackupError> {
-        let asked = request.aim(held);
+        let asked = request.restore_target(held);
         // The first host may have gone back behind the last restore, whatever this member holds.
-        let mut aim = asked.unwrap_or(Aim::LATEST);
-        aim.revokes |= request.anew;
+        let mut restore_target = asked.unwrap_or(RestoreTarget::LATEST);
+        restore_target.revokes |= request.anew;
         let mut review = Self {
             store,
             request,
             source,
-            coverage: Coverage::default(),
-            aim,
+            catalog: BackupCatalog::default(),
+            restore_target,
             sample: None,
             findings: Findings::default(),
         };
-        match Box::pin(store.coverage(&request.cluster)).await {
-            Ok(coverage) => review.coverage = coverage,
+        match Box::pin(store.catalog(&request.cluster)).await {
+            Ok(catalog) => review.catalog = catalog,
             Err(error) => review.not_compared(&request.cluster, &error),
         }
-        review.findings.warnings.extend(review.coverage.warnings(&source.backup, asked));
+        review.findings.warnings.extend(review.catalog.warnings(&source.backup, asked));
         review.findings.has_alarm =
             !alarms(&source.snapshot.path).map_err(RestoreError::from)?.is_empty();
         Ok(review)
@@ -71,28 +71,30 @@ impl<'a> Review<'a> {
 
     /// Returns the highest revision that the store or the source has.
     pub(crate) fn highest_revision(&self) -> u64 {
-        self.coverage.highest_revision().max(self.source.snapshot.revision)
+        self.catalog.highest_revision().max(self.source.snapshot.revision)
     }
 
     /// Refuses if a saved survivor has newer data.
     pub(crate) async fn check_imports(&mut self) -> Result<(), RestoreRefusal> {
         let imports: Vec<_> =
-            self.coverage.later_imports(&self.source.backup).into_iter().cloned().collect();
+            self.catalog.later_imports(&self.source.backup).into_iter().cloned().collect();
         for import in imports {
             let backup = import.id().to_owned();
             let revision = import.revision;
-            let standing = if self.request.minds_survivors() {
-                Box::pin(self.standing_of_import(&import)).await
+            let survivor_status = if self.request.minds_survivors() {
+                Box::pin(self.status_of_import(&import)).await
             } else {
-                Ok(Standing::Unknown)
+                Ok(SurvivorStatus::Unknown)
             };
-            match standing {
-                Ok(Standing::Behind) => {}
-                Ok(Standing::Survivor) => {
+            match survivor_status {
+                Ok(SurvivorStatus::Behind) => {}
+                Ok(SurvivorStatus::Survivor) => {
                     return Err(RestoreRefusal::NewerImport { backup, revision });
                 }
-                Ok(Standing::Unknown) => self.other_data(backup, revision, Divergence::Unproved),
-                Ok(Standing::OtherBranch(cause)) => self.other_data(backup, revision, cause),
+                Ok(SurvivorStatus::Unknown) => {
+                    self.other_data(backup, revision, Divergence::Unproved);
+                }
+                Ok(SurvivorStatus::OtherBranch(cause)) => self.other_data(backup, revision, cause),
                 Err(error) => self.not_compared(&backup, &error),
             }
         }
@@ -109,34 +111,37 @@ impl<'a> Review<'a> {
         member: Survivor,
         database: Option<&Path>,
     ) -> Result<(), RestoreRefusal> {
-        let mut standing =
-            if self.may_be_newer(&member) { Standing::Unknown } else { Standing::Behind };
+        let mut survivor_status = if self.may_be_newer(&member) {
+            SurvivorStatus::Unknown
+        } else {
+            SurvivorStatus::Behind
+        };
         if let Some(database) = database {
             let found = if self.may_be_newer(&member) {
-                Box::pin(self.standing(database)).await
+                Box::pin(self.survivor_status(database)).await
             } else {
-                Box::pin(self.standing_of_older(database)).await
+                Box::pin(self.status_of_older(database)).await
             };
             match found {
-                Ok(found) => standing = found,
+                Ok(found) => survivor_status = found,
                 Err(error) => self.not_compared(member.member.as_str(), &error),
             }
         }
-        match standing {
-            Standing::Behind => {}
-            Standing::OtherBranch(cause) => {
+        match survivor_status {
+            SurvivorStatus::Behind => {}
+            SurvivorStatus::OtherBranch(cause) => {
                 self.other_data(member.member.to_string(), member.revision, cause);
             }
             _ if self.request.minds_survivors() => {
                 return Err(RestoreRefusal::Survivor {
                     survivor: member,
                     revision: self.source.backup.revision,
-                    is_proved: standing == Standing::Survivor,
+                    is_proved: survivor_status == SurvivorStatus::Survivor,
                     follows_older_restore: (self.findings.warnings.iter())
                         .any(|it| matches!(it, DataWarning::LeftByRestore { .. })),
                 });
             }
-            Standing::Survivor | Standing::Unknown => {
+            SurvivorStatus::Survivor | SurvivorStatus::Unknown => {
                 self.findings.survivor.get_or_insert(member);
             }
         }
@@ -162,29 +167,29 @@ impl<'a> Review<'a> {
         });
     }
 
-    async fn standing_of_import(&mut self, import: &Backup) -> Result<Standing, BackupError> {
+    async fn status_of_import(&mut self, import: &Backup) -> Result<SurvivorStatus, BackupError> {
         let scratch = self.store.scratch()?;
         let file = self.store.fetch_into(&scratch, import).await?;
-        self.standing(&file).await
+        self.survivor_status(&file).await
     }
 
-    async fn standing(&mut self, database: &Path) -> Result<Standing, BackupError> {
+    async fn survivor_status(&mut self, database: &Path) -> Result<SurvivorStatus, BackupError> {
         let sample = match &self.sample {
             Some(sample) => sample.clone(),
             None => self.survey(&self.source.snapshot.path, Vec::new()).await?.sample,
         };
-        let surveyed = self.survey(database, self.coverage.survivor_references(&sample)).await?;
+        let surveyed = self.survey(database, self.catalog.survivor_references(&sample)).await?;
         if let Some(reference) = before_raise(&surveyed, &sample) {
             let chosen = self.survey(&self.source.snapshot.path, vec![reference]).await?;
-            return Ok(standing_of_older(&surveyed, &chosen));
+            return Ok(status_of_older(&surveyed, &chosen));
         }
-        Ok(self.coverage.standing(self.sample.insert(sample), self.aim, &surveyed))
+        Ok(self.catalog.survivor_status(self.sample.insert(sample), self.restore_target, &surveyed))
     }
 
-    async fn standing_of_older(&self, database: &Path) -> Result<Standing, BackupError> {
+    async fn status_of_older(&self, database: &Path) -> Result<SurvivorStatus, BackupError> {
         let older = self.survey(database, Vec::new()).await?;
         let references = vec![Reference::of_sample(older.sample.clone())];
-        Ok(standing_of_older(&older, &self.survey(&self.source.snapshot.path, references).await?))
+        Ok(status_of_older(&older, &self.survey(&self.source.snapshot.path, references).await?))
     }
 
     async fn survey(

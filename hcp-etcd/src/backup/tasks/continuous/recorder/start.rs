@@ -10,7 +10,7 @@ use super::{PERIODS, Recorder};
 use crate::backup::formats::chain::ChainId;
 use crate::backup::formats::clock_watch::SKEW;
 use crate::backup::formats::step::ClockStep;
-use crate::backup::history::coverage::{Coverage, Stretch};
+use crate::backup::history::catalog::{BackupCatalog, RecordedRange};
 use crate::backup::history::timeline::TICK;
 use crate::backup::tasks::allowance::Allowance;
 use crate::backup::tasks::continuous::end::Gap;
@@ -29,32 +29,32 @@ impl Recorder {
             // An etcd that is down must cost no requests to the store.
             self.etcd.find_member(&self.cluster).await?;
             self.store.check_writable().await?;
-            let coverage = self.store.coverage(&self.cluster).await?;
+            let catalog = self.store.catalog(&self.cluster).await?;
             // Only a read after the listing has all that another recorder has stored.
             let live = self.etcd.find_member(&self.cluster).await?;
-            let coverage = coverage.for_writer(Some(live.cluster_id));
-            if coverage.taken().next().is_some_and(Backup::is_encrypted)
+            let catalog = catalog.for_writer(Some(live.cluster_id));
+            if catalog.taken().next().is_some_and(Backup::is_encrypted)
                 && !self.store.has_recipients()
             {
                 let problem = "its newest backup is encrypted, but the changes would be PLAIN; configure age recipients, or take a plain backup first";
                 return Err(BackupError::Config(problem.to_owned()));
             }
-            let mut spans = coverage.stretches();
-            spans.retain(|stretch| !coverage.is_superseded(stretch.chain));
-            if let Some(start) = self.start_at_end(&coverage, &spans, &live).await? {
+            let mut spans = catalog.recorded_ranges();
+            spans.retain(|recorded_range| !catalog.is_superseded(recorded_range.chain));
+            if let Some(start) = self.start_at_end(&catalog, &spans, &live).await? {
                 return Ok((live, start));
             }
             if let Some(newest) = spans.first() {
                 self.check_name_is_free(newest, &live).await?;
             }
-            if let Some(base) = self.stored_base(&coverage, spans.first(), &live) {
-                self.store_step(base, &coverage).await?;
+            if let Some(base) = self.stored_base(&catalog, spans.first(), &live) {
+                self.store_step(base, &catalog).await?;
                 let mut start = Start::at_base(base);
                 start.needs_hash = true;
                 return Ok((live, start));
             }
             if self.may_take_base(&live) {
-                let start = self.take_base(&coverage, &live).await?;
+                let start = self.take_base(&catalog, &live).await?;
                 return Ok((live, start));
             }
             while !self.may_take_base(&self.etcd.find_member(&self.cluster).await?) {
@@ -87,22 +87,22 @@ impl Recorder {
 
     async fn start_at_end(
         &self,
-        coverage: &Coverage,
-        spans: &[Stretch<'_>],
+        catalog: &BackupCatalog,
+        spans: &[RecordedRange<'_>],
         live: &Live,
     ) -> Result<Option<Start>, BackupError> {
-        let own = spans.iter().find(|stretch| stretch.chain.id.owner == live.owner);
+        let own = spans.iter().find(|recorded_range| recorded_range.chain.id.owner == live.owner);
         // After the undo of a restore, the old chain would enclose that of the restored cluster.
         let own = own.filter(|own| spans.iter().all(|other| other.span.from <= own.span.until));
         // If lost data have come back, only a new backup ends the loss.
-        let marked = coverage.taken().next().filter(|newest| newest.open_loss().is_some());
+        let marked = catalog.taken().next().filter(|newest| newest.open_loss().is_some());
         let own = own.filter(|own| marked.is_none() || own.base.open_loss().is_some());
         // Only a new chain gets a record of the true order.
-        let own = own.filter(|own| !coverage.has_future_backup(own.chain, self.now()));
+        let own = own.filter(|own| !catalog.has_future_backup(own.chain, self.now()));
         let Some((own, file)) = own.and_then(|own| Some((own, own.files.last()?))) else {
             return Ok(None);
         };
-        let beyond = coverage.backup_beyond(own);
+        let beyond = catalog.backup_beyond(own);
         if beyond.is_some_and(|backup| backup.revision > live.position.revision) {
             return Ok(None);
         }
@@ -120,11 +120,11 @@ impl Recorder {
 
     fn stored_base<'a>(
         &self,
-        coverage: &'a Coverage,
-        newest: Option<&Stretch<'_>>,
+        catalog: &'a BackupCatalog,
+        newest: Option<&RecordedRange<'_>>,
         live: &Live,
     ) -> Option<&'a Backup> {
-        coverage.taken().find(|backup| !coverage.is_misdated(backup)).filter(|base| {
+        catalog.taken().find(|backup| !catalog.is_misdated(backup)).filter(|base| {
             (base.born.is_some() || base.revision == live.position.revision)
                 && newest.is_none_or(|old| base.time > after(old.span.until, TICK))
                 && self.may_begin(&Start::at_base(base), live)
@@ -148,7 +148,7 @@ impl Recorder {
     /// Fails if the newest span is of another etcd, and still grows.
     async fn check_name_is_free(
         &self,
-        newest: &Stretch<'_>,
+        newest: &RecordedRange<'_>,
         live: &Live,
     ) -> Result<(), BackupError> {
         let chain = newest.chain;
@@ -169,7 +169,7 @@ impl Recorder {
         Ok(())
     }
 
-    async fn take_base(&self, earlier: &Coverage, live: &Live) -> Result<Start, BackupError> {
+    async fn take_base(&self, earlier: &BackupCatalog, live: &Live) -> Result<Start, BackupError> {
         self.now();
         let steps = self.memory().clock.steps;
         let running = self.underway.as_ref().map(Underway::begin);
@@ -191,7 +191,7 @@ impl Recorder {
         Ok(Start::at_base(&base))
     }
 
-    async fn store_step(&self, base: &Backup, earlier: &Coverage) -> Result<(), BackupError> {
+    async fn store_step(&self, base: &Backup, earlier: &BackupCatalog) -> Result<(), BackupError> {
         let repeated = self.memory().clock.repeated.clone();
         let step = ClockStep::of(base, &earlier.chains, earlier.taken(), repeated);
         let is_new = |step: &ClockStep| {

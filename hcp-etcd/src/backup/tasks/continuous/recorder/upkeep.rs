@@ -8,7 +8,7 @@ use tracing::warn;
 
 use super::{PERIODS, Recorder};
 use crate::backup::formats::chain::ChainId;
-use crate::backup::history::coverage::Coverage;
+use crate::backup::history::catalog::BackupCatalog;
 use crate::backup::tasks::continuous::end::{End, Gap};
 use crate::backup::tasks::continuous::resume::Cursor;
 use crate::backup::{Backup, BackupError};
@@ -22,12 +22,12 @@ impl Recorder {
         loop {
             sleep(self.period * PERIODS).await;
             let Some(cursor) = self.memory().cursor.clone() else { continue };
-            let mut coverage = Box::pin(self.own_coverage()).await?;
+            let mut catalog = Box::pin(self.own_coverage()).await?;
             // A listing can miss the files that another recorder is merging.
-            if !reaches(&coverage, &cursor) {
-                coverage = Box::pin(self.own_coverage()).await?;
+            if !reaches(&catalog, &cursor) {
+                catalog = Box::pin(self.own_coverage()).await?;
             }
-            if !reaches(&coverage, &cursor) {
+            if !reaches(&catalog, &cursor) {
                 let object = cursor.chain.directory(&self.cluster).to_string();
                 let problem = "lacks a segment or a backup that it had".to_owned();
                 return Err(BackupError::Damaged { object, problem }.into());
@@ -37,21 +37,21 @@ impl Recorder {
             if live.is_ok_and(|live| live.owner != cursor.chain.owner) {
                 return Err(End::Broken(Gap::OtherId));
             }
-            self.tidy(&coverage).await;
-            Box::pin(self.renew_base(&coverage, &cursor)).await;
+            self.tidy(&catalog).await;
+            Box::pin(self.renew_base(&catalog, &cursor)).await;
         }
     }
 
     /// Returns the history of the recorded etcd, also if that etcd is a copy.
-    pub(super) async fn own_coverage(&self) -> Result<Coverage, BackupError> {
+    pub(super) async fn own_coverage(&self) -> Result<BackupCatalog, BackupError> {
         let own = self.memory().cursor.as_ref().and_then(|cursor| cursor.chain.cluster_id());
-        Ok(self.store.coverage(&self.cluster).await?.for_writer(own))
+        Ok(self.store.catalog(&self.cluster).await?.for_writer(own))
     }
 
     /// Segments expire only behind a newer backup.
-    async fn renew_base(&self, coverage: &Coverage, cursor: &Cursor) {
+    async fn renew_base(&self, catalog: &BackupCatalog, cursor: &Cursor) {
         let oldest = before(self.now(), self.keep);
-        let is_due = coverage
+        let is_due = catalog
             .taken()
             .next()
             .is_some_and(|newest| newest.time < oldest && newest.revision < cursor.revision());
@@ -63,10 +63,9 @@ impl Recorder {
         }
     }
 
-    pub(super) async fn tidy(&self, coverage: &Coverage) {
+    pub(super) async fn tidy(&self, catalog: &BackupCatalog) {
         let now = self.now();
-        let tidying =
-            self.store.tidy_segments(&self.cluster, coverage, before(now, self.keep), now);
+        let tidying = self.store.tidy_segments(&self.cluster, catalog, before(now, self.keep), now);
         let failure = Box::pin(tidying).await.err();
         if let Some(error) = &failure {
             warn!(hosted_cluster = self.label, %error, "old segments could not be deleted");
@@ -96,10 +95,11 @@ impl Recorder {
 }
 
 /// Returns `true` if a span or a backup has the revision of the cursor.
-fn reaches(coverage: &Coverage, cursor: &Cursor) -> bool {
+fn reaches(catalog: &BackupCatalog, cursor: &Cursor) -> bool {
     let is_base = |backup: &Backup| {
         backup.revision >= cursor.revision() && ChainId::of(backup).owner == cursor.chain.owner
     };
-    let mut own = coverage.stretches().into_iter().filter(|found| found.chain.id == cursor.chain);
-    own.any(|found| found.span.last_revision >= cursor.revision()) || coverage.taken().any(is_base)
+    let mut own =
+        catalog.recorded_ranges().into_iter().filter(|found| found.chain.id == cursor.chain);
+    own.any(|found| found.span.last_revision >= cursor.revision()) || catalog.taken().any(is_base)
 }

@@ -1,4 +1,4 @@
-//! [`Fall`]: decides whether etcd has its old data again, after a loss that no backup has seen.
+//! [`ObservedRollback`]: decides whether etcd has its old data again, after a loss that no backup has seen.
 
 use jiff::Timestamp;
 
@@ -8,7 +8,7 @@ use crate::health::Position;
 
 /// A monitor's evidence that etcd has gone back.
 #[derive(Debug, Clone, Copy)]
-pub(in crate::backup) struct Fall {
+pub(in crate::backup) struct ObservedRollback {
     /// The monitor's high-water mark.
     pub(in crate::backup) was: Position,
     /// The position to which etcd has fallen.
@@ -21,9 +21,9 @@ pub(in crate::backup) struct Fall {
     pub(in crate::backup) stored: u64,
 }
 
-/// The answer of the backups to a [`Fall`].
+/// The answer of the backups to an [`ObservedRollback`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in crate::backup) enum Comeback {
+pub(in crate::backup) enum RollbackVerdict {
     /// The newest backup continues the data from before the fall, and reaches the high-water mark.
     Proved,
     /// Another backup may give the proof.
@@ -34,12 +34,12 @@ pub(in crate::backup) enum Comeback {
     Doubted,
 }
 
-impl Fall {
+impl ObservedRollback {
     /// `backups` has all taken backups since the fall, the newest first.
-    pub(in crate::backup) fn comeback(&self, backups: &[Backup]) -> Comeback {
+    pub(in crate::backup) fn verdict(&self, backups: &[Backup]) -> RollbackVerdict {
         let is_exact = |it: &Backup| it.continuity() == Some(Continuity::Yes(Evidence::Exact));
         let Some(newest) = backups.first().filter(|it| it.open_loss().is_none()) else {
-            return Comeback::NotProved;
+            return RollbackVerdict::NotProved;
         };
         // A restore with `etcdutl` keeps the cluster id, and lowers the raft term.
         let is_restored = newest.fork().is_some_and(|fork| fork.cause == Cause::Restore)
@@ -47,28 +47,28 @@ impl Fall {
             && backups.iter().any(|it| it.time < self.after && it.fork() != newest.fork())
             && backups.iter().all(|it| it.time > self.after || it.fork() != newest.fork());
         if is_restored {
-            return Comeback::Proved;
+            return RollbackVerdict::Proved;
         }
         let has_returned =
             newest.fork().is_some_and(|fork| fork.cause == Cause::Return && fork.time > self.after);
         if !has_returned && !backups.iter().filter(|it| it.time > self.after).all(is_exact) {
-            return Comeback::Doubted;
+            return RollbackVerdict::Doubted;
         }
         // An etcd that has only lost unstored writes continues the store, too.
         let is_comparable = self.is.revision < self.stored || self.was.revision <= self.stored;
         if !is_comparable {
-            Comeback::NotProved
+            RollbackVerdict::NotProved
         } else if newest.time > self.seen && newest.revision >= self.was.revision {
-            Comeback::Proved
+            RollbackVerdict::Proved
         } else {
-            Comeback::NeedsBackup
+            RollbackVerdict::NeedsBackup
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::Comeback::{Doubted, NeedsBackup, NotProved, Proved};
+    use super::RollbackVerdict::{Doubted, NeedsBackup, NotProved, Proved};
     use super::*;
     use crate::backup::BackupStore;
 
@@ -95,7 +95,7 @@ mod tests {
             ("a compacted rollback", 80, 100, &[(40, 160, EXACT), (30, 150, SAMPLED)], Doubted),
             ("no comparison", 1, 100, &[(30, 150, None)], Doubted),
         ] {
-            let fall = Fall {
+            let rollback = ObservedRollback {
                 was: Position::new(100, 3),
                 is: Position::new(fell_to, 2),
                 after: at(10),
@@ -103,7 +103,7 @@ mod tests {
                 stored,
             };
             let backups: Vec<_> = later.iter().chain(&[(0, 50, None)]).map(backup).collect();
-            assert_eq!(fall.comeback(&backups), expected, "{case}");
+            assert_eq!(rollback.verdict(&backups), expected, "{case}");
         }
     }
 }

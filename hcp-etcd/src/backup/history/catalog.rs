@@ -1,4 +1,4 @@
-//! [`Coverage`]: decides from names and manifests what can be folded, merged and deleted.
+//! [`BackupCatalog`]: decides from names and manifests what can be folded, merged and deleted.
 
 mod choice;
 
@@ -29,7 +29,7 @@ const MERGE_BYTES: u64 = 16 << 20;
 
 /// The backups and the chains of one cluster.
 #[derive(Debug, Clone, Default)]
-pub(in crate::backup) struct Coverage {
+pub(in crate::backup) struct BackupCatalog {
     pub(in crate::backup) backups: Vec<Backup>,
     pub(in crate::backup) chains: Vec<Chain>,
     pub(in crate::backup) steps: Vec<ClockStep>,
@@ -49,14 +49,14 @@ pub(in crate::backup) struct Coverage {
 
 /// A span, with its chain and its files.
 #[derive(Clone)]
-pub(in crate::backup) struct Stretch<'a> {
+pub(in crate::backup) struct RecordedRange<'a> {
     pub(in crate::backup) chain: &'a Chain,
     pub(in crate::backup) base: &'a Backup,
     pub(in crate::backup) files: Vec<SegmentFile>,
     pub(in crate::backup) span: Span,
 }
 
-impl Stretch<'_> {
+impl RecordedRange<'_> {
     pub(in crate::backup) fn folder(&self) -> Path {
         self.chain.id.directory(&self.base.cluster)
     }
@@ -66,7 +66,7 @@ impl Stretch<'_> {
     }
 }
 
-impl Coverage {
+impl BackupCatalog {
     /// Takes the backups of the cluster. The snapshot of an empty etcd gets its real revision.
     pub(in crate::backup) fn with_backups(mut self, mut backups: Vec<Backup>) -> Self {
         for backup in &mut backups {
@@ -86,14 +86,18 @@ impl Coverage {
     pub(in crate::backup) fn recorded(&self, cluster: &str) -> Recorded {
         let orphans =
             self.orphans().map(|chain| Unusable::NoBackup(chain.id.directory(cluster).to_string()));
-        let all = self.stretches();
+        let all = self.recorded_ranges();
         let mixed = all.iter().filter(|own| {
             let mut others = all.iter().filter(|other| other.chain.id.owner != own.chain.id.owner);
             others.any(|other| self.are_simultaneous(own, other))
         });
-        let mixed = mixed.map(|stretch| Unusable::TwoClusters(stretch.folder().to_string()));
+        let mixed =
+            mixed.map(|recorded_range| Unusable::TwoClusters(recorded_range.folder().to_string()));
         let unusable = orphans.chain(self.unknown.iter().cloned()).chain(mixed).collect();
-        Recorded { spans: all.into_iter().map(|stretch| stretch.span).collect(), unusable }
+        Recorded {
+            spans: all.into_iter().map(|recorded_range| recorded_range.span).collect(),
+            unusable,
+        }
     }
 
     /// Returns the chains without a base, unless a later backup of their history has all their writes.
@@ -112,7 +116,7 @@ impl Coverage {
     }
 
     /// Returns all spans, the one that ends last first.
-    pub(in crate::backup) fn stretches(&self) -> Vec<Stretch<'_>> {
+    pub(in crate::backup) fn recorded_ranges(&self) -> Vec<RecordedRange<'_>> {
         let mut all = Vec::new();
         for chain in &self.chains {
             let (mut covered, highest) = (0, chain.files.iter().map(|file| file.last).max());
@@ -132,7 +136,7 @@ impl Coverage {
                         && !self.is_kept_alone(chain, base.revision, last),
                 };
                 covered = last;
-                all.push(Stretch { chain, base, files, span });
+                all.push(RecordedRange { chain, base, files, span });
             }
             // The first segment after the newest base is missing.
             if let Some(base) = self
@@ -148,10 +152,10 @@ impl Coverage {
                     last_revision: revision,
                     breaks_off: true,
                 };
-                all.push(Stretch { chain, base, files: Vec::new(), span });
+                all.push(RecordedRange { chain, base, files: Vec::new(), span });
             }
         }
-        all.sort_by_cached_key(|Stretch { chain, span, .. }| {
+        all.sort_by_cached_key(|RecordedRange { chain, span, .. }| {
             (self.is_superseded(chain), Reverse((span.until, span.last_revision)))
         });
         all
@@ -187,7 +191,10 @@ impl Coverage {
     /// Returns `true` if the store has nothing left to which the record of this step applies.
     pub(in crate::backup) fn is_needless(&self, step: &ClockStep, oldest: Timestamp) -> bool {
         step.end() < oldest
-            && self.stretches().iter().all(|stretch| step.end() < stretch.span.from)
+            && self
+                .recorded_ranges()
+                .iter()
+                .all(|recorded_range| step.end() < recorded_range.span.from)
             && !self.taken().any(|backup| step.follows_backup(backup))
     }
 
@@ -196,7 +203,11 @@ impl Coverage {
     }
 
     /// Returns `true` if two spans of different chains were recorded at the same time.
-    pub(in crate::backup) fn are_simultaneous(&self, a: &Stretch<'_>, b: &Stretch<'_>) -> bool {
+    pub(in crate::backup) fn are_simultaneous(
+        &self,
+        a: &RecordedRange<'_>,
+        b: &RecordedRange<'_>,
+    ) -> bool {
         // Two recorders of one etcd can overlap for a moment when one begins a new chain.
         let slack = if a.chain.id.owner == b.chain.id.owner { SKEW } else { Duration::ZERO };
         a.chain.id != b.chain.id
@@ -238,12 +249,15 @@ impl Coverage {
 
     /// Returns the newest backup if it has writes that follow the end of this recording. A recorder
     /// may go on at that end only if etcd still has these writes.
-    pub(in crate::backup) fn backup_beyond(&self, stretch: &Stretch<'_>) -> Option<&Backup> {
+    pub(in crate::backup) fn backup_beyond(
+        &self,
+        recorded_range: &RecordedRange<'_>,
+    ) -> Option<&Backup> {
         self.taken().next().filter(|newest| {
-            newest.revision > stretch.span.last_revision
-                && newest.time >= stretch.base.time
+            newest.revision > recorded_range.span.last_revision
+                && newest.time >= recorded_range.base.time
                 && !self.is_misdated(newest)
-                && ChainId::of(newest).owner == stretch.chain.id.owner
+                && ChainId::of(newest).owner == recorded_range.chain.id.owner
         })
     }
 
@@ -254,9 +268,13 @@ impl Coverage {
         files.filter(|(_, file)| file.last > backup.revision).max_by_key(|(_, file)| file.last)
     }
 
-    pub(in crate::backup) fn stretch_of(&self, recipe: &FoldRecipe) -> Option<Stretch<'_>> {
-        self.stretches().into_iter().find(|stretch| {
-            stretch.chain.id.name() == recipe.chain && stretch.has_revision(recipe.revision)
+    pub(in crate::backup) fn recorded_range_of(
+        &self,
+        recipe: &FoldRecipe,
+    ) -> Option<RecordedRange<'_>> {
+        self.recorded_ranges().into_iter().find(|recorded_range| {
+            recorded_range.chain.id.name() == recipe.chain
+                && recorded_range.has_revision(recipe.revision)
         })
     }
 

@@ -4,31 +4,39 @@ use std::cmp::Ordering;
 
 use jiff::Timestamp;
 
-use super::{Coverage, Stretch};
+use super::{BackupCatalog, RecordedRange};
 use crate::backup::formats::chain::{Chain, ChainId};
 use crate::backup::formats::error::not_recorded;
-use crate::backup::history::head::{Aim, Head};
+use crate::backup::history::restore_point::{RestorePoint, RestoreTarget};
 use crate::backup::history::timeline::{Cause, Doubt};
 use crate::backup::{Backup, BackupError, Loss, Moment, Span, Unusable};
 
-impl Coverage {
+impl BackupCatalog {
     /// Returns the data of a restore, or `None` if the store has no backup. Fails if a file that cannot be
     /// used may have later data.
-    pub(in crate::backup) fn choose(&self, aim: Aim) -> Result<Option<Head<'_>>, BackupError> {
+    pub(in crate::backup) fn choose(
+        &self,
+        restore_target: RestoreTarget,
+    ) -> Result<Option<RestorePoint<'_>>, BackupError> {
         self.check_copies()?;
-        let head = self.head(aim);
+        let restore_point = self.restore_point(restore_target);
         // The time of an imported backup comes from the user.
         let import = self.backups.first().filter(|first| {
             first.imported.is_some()
-                && head.as_ref().ok().and_then(Option::as_ref).is_none_or(|head| {
-                    head.time() < first.time
-                        && self.restores.first().is_none_or(|run| run.time() < first.time)
-                })
+                && restore_point.as_ref().ok().and_then(Option::as_ref).is_none_or(
+                    |restore_point| {
+                        restore_point.time() < first.time
+                            && self.restores.first().is_none_or(|run| run.time() < first.time)
+                    },
+                )
         });
-        let head = import.map_or(head, |import| Ok(Some(Head::at(import))));
-        let newest = match &head {
-            Ok(Some(head)) if head.backup.imported.is_none() && self.restores.is_empty() => {
-                Some(head.backup)
+        let restore_point =
+            import.map_or(restore_point, |import| Ok(Some(RestorePoint::at(import))));
+        let newest = match &restore_point {
+            Ok(Some(restore_point))
+                if restore_point.backup.imported.is_none() && self.restores.is_empty() =>
+            {
+                Some(restore_point.backup)
             }
             _ => self.backups.first(),
         };
@@ -37,31 +45,32 @@ impl Coverage {
         {
             return Err(BackupError::NewestInDoubt(Box::new(entry.clone())));
         }
-        let head = head.map_err(|loss| BackupError::DataLost(Box::new(self.explained(loss))))?;
-        head.iter().try_for_each(|head| self.check_end(head))?;
-        Ok(head)
+        let restore_point =
+            restore_point.map_err(|loss| BackupError::DataLost(Box::new(self.explained(loss))))?;
+        restore_point.iter().try_for_each(|restore_point| self.check_end(restore_point))?;
+        Ok(restore_point)
     }
 
     /// Adds a mass deletion before the loss, and the exact name of the data between both events.
     fn explained(&self, loss: &Loss) -> Loss {
-        let Some(head) = self.before_loss() else { return loss.clone() };
-        let moment = head.stretch.as_ref().map(|own| {
+        let Some(restore_point) = self.before_loss() else { return loss.clone() };
+        let moment = restore_point.recorded_range.as_ref().map(|own| {
             // After a loss, the same revision may mean a state of the emptied etcd.
-            let by_revision = Moment::Revision(head.revision);
+            let by_revision = Moment::Revision(restore_point.revision);
             let is_unique = self.find(by_revision).is_ok_and(|it| it.chain.id == own.chain.id);
-            if is_unique { by_revision } else { Moment::Time(head.time()) }
+            if is_unique { by_revision } else { Moment::Time(restore_point.time()) }
         });
-        loss.with_deletion_in(head.backup, moment)
+        loss.with_deletion_in(restore_point.backup, moment)
     }
 
     /// Returns the span that has a moment. For `latest` and `last-good`, the span ends with that moment.
-    pub(in crate::backup) fn find(&self, moment: Moment) -> Result<Stretch<'_>, BackupError> {
-        let mut stretches = self.stretches().into_iter();
+    pub(in crate::backup) fn find(&self, moment: Moment) -> Result<RecordedRange<'_>, BackupError> {
+        let mut recorded_ranges = self.recorded_ranges().into_iter();
         match moment {
-            Moment::Latest => self.find_head(moment, Aim::LATEST),
-            Moment::LastGood => self.find_head(moment, Aim::LAST_GOOD),
+            Moment::Latest => self.find_restore_point(moment, RestoreTarget::LATEST),
+            Moment::LastGood => self.find_restore_point(moment, RestoreTarget::LAST_GOOD),
             Moment::Time(time) => {
-                let found = stretches
+                let found = recorded_ranges
                     .find(|it| has_time(&it.span, time))
                     .ok_or_else(|| self.no_span(moment))?;
                 let lost_step =
@@ -69,7 +78,7 @@ impl Coverage {
                 lost_step.map_or(Ok(found), |file| Err(not_recorded(file.to_string(), None)))
             }
             Moment::Revision(revision) => {
-                let found = stretches
+                let found = recorded_ranges
                     .find(|it| it.has_revision(revision))
                     .ok_or_else(|| self.no_span(moment))?;
                 self.check_no_loss(&found).map(|()| found)
@@ -77,30 +86,39 @@ impl Coverage {
         }
     }
 
-    fn find_head(&self, moment: Moment, aim: Aim) -> Result<Stretch<'_>, BackupError> {
+    fn find_restore_point(
+        &self,
+        moment: Moment,
+        restore_target: RestoreTarget,
+    ) -> Result<RecordedRange<'_>, BackupError> {
         self.check_copies()?;
-        let head = self.head(aim).map_err(|loss| {
+        let restore_point = self.restore_point(restore_target).map_err(|loss| {
             not_recorded(
                 format!("{loss}; the newest backup lacks them"),
                 loss.is_recorded.then_some(loss.revision),
             )
         })?;
-        let stretches = self.stretches();
-        let head = head.filter(|_| !stretches.is_empty()).ok_or_else(|| self.no_span(moment))?;
-        self.check_end(&head)?;
+        let recorded_ranges = self.recorded_ranges();
+        let restore_point = restore_point
+            .filter(|_| !recorded_ranges.is_empty())
+            .ok_or_else(|| self.no_span(moment))?;
+        self.check_end(&restore_point)?;
         // A quiet etcd has the same state in a backup and at the end of its recording.
-        let has_same_state = |stretch: &Stretch<'_>| {
-            stretch.has_revision(head.revision)
-                && stretch.chain.id.owner == ChainId::of(head.backup).owner
-                && stretch.base.time <= head.backup.time
-                && head.backup.cause_since(stretch.base).is_none()
+        let has_same_state = |recorded_range: &RecordedRange<'_>| {
+            recorded_range.has_revision(restore_point.revision)
+                && recorded_range.chain.id.owner == ChainId::of(restore_point.backup).owner
+                && recorded_range.base.time <= restore_point.backup.time
+                && restore_point.backup.cause_since(recorded_range.base).is_none()
         };
-        let found = head.stretch.clone().or_else(|| stretches.into_iter().find(has_same_state));
+        let found = restore_point
+            .recorded_range
+            .clone()
+            .or_else(|| recorded_ranges.into_iter().find(has_same_state));
         let mut found = found.ok_or_else(|| {
- let id = head.backup.id();
+ let id = restore_point.backup.id();
  not_recorded(format!("the backup {id} is newer than all that is recorded; choose that backup by its id"), None)
 })?;
-        found.span.last_revision = head.revision;
+        found.span.last_revision = restore_point.revision;
         Ok(found)
     }
 
@@ -110,8 +128,8 @@ impl Coverage {
         if let Some(times) = repeated.find(|times| times.contains(&time)) {
             return Some(Doubt::repeated(times));
         }
-        let all = self.stretches();
-        let spans = || all.iter().map(|stretch| &stretch.span);
+        let all = self.recorded_ranges();
+        let spans = || all.iter().map(|recorded_range| &recorded_range.span);
         spans().all(|span| !has_time(span, time)).then(|| Doubt {
             cause: Cause::NoSpan,
             before: spans().map(|span| span.until).filter(|until| *until < time).max(),
@@ -125,7 +143,7 @@ impl Coverage {
             Moment::Revision(revision) => span.last_revision < revision,
             Moment::Latest | Moment::LastGood => false,
         };
-        if let Some(span) = self.stretches().into_iter().map(|it| it.span).find(is_earlier) {
+        if let Some(span) = self.recorded_ranges().into_iter().map(|it| it.span).find(is_earlier) {
             let problem = format!("{moment} is not recorded; the span before it is {span}");
             return not_recorded(problem, Some(span.last_revision));
         }
@@ -154,13 +172,15 @@ impl Coverage {
     }
 
     /// Fails if files that cannot be used may have later revisions.
-    fn check_end(&self, head: &Head<'_>) -> Result<(), BackupError> {
-        let end = head.revision;
+    fn check_end(&self, restore_point: &RestorePoint<'_>) -> Result<(), BackupError> {
+        let end = restore_point.revision;
         let is_later = |chain: &&Chain| {
-            chain.until() > Some(head.time()) && !self.is_superseded(chain) && !head.is_earlier
+            chain.until() > Some(restore_point.time())
+                && !self.is_superseded(chain)
+                && !restore_point.is_earlier
         };
-        let breaks_off = head
-            .stretch
+        let breaks_off = restore_point
+            .recorded_range
             .as_ref()
             .is_some_and(|it| it.span.breaks_off && it.span.last_revision == end);
         let problem = if breaks_off {
@@ -168,7 +188,8 @@ impl Coverage {
         } else if let Some(file) = self.unknown.first() {
             file.to_string()
         } else if let Some(chain) = self.orphans().find(is_later) {
-            Unusable::NoBackup(chain.id.directory(&head.backup.cluster).to_string()).to_string()
+            Unusable::NoBackup(chain.id.directory(&restore_point.backup.cluster).to_string())
+                .to_string()
         } else {
             return Ok(());
         };
@@ -176,10 +197,10 @@ impl Coverage {
     }
 
     /// After a loss, one revision stands for two states, and the newest may be an empty etcd.
-    fn check_no_loss(&self, found: &Stretch<'_>) -> Result<(), BackupError> {
-        let Stretch { base, chain, .. } = *found;
+    fn check_no_loss(&self, found: &RecordedRange<'_>) -> Result<(), BackupError> {
+        let RecordedRange { base, chain, .. } = *found;
         let is_accepted = |time| self.acceptance.is_some_and(|accepted| time < accepted.until);
-        let fuller_span = self.stretches().into_iter().find(|other| {
+        let fuller_span = self.recorded_ranges().into_iter().find(|other| {
             let is_earlier = self.has_step_between(other.chain, chain)
                 || other.span.until < base.time && !self.has_step_between(chain, other.chain);
             is_earlier

@@ -12,7 +12,7 @@ fn at(second: i64) -> Timestamp {
 type Files<'a> = &'a [(u64, u64, i64)];
 
 /// Returns backups at these seconds and revisions, and chains that begin at one of them.
-fn store(backups: &[(i64, u64)], chains: &[(usize, Files<'_>)]) -> Coverage {
+fn store(backups: &[(i64, u64)], chains: &[(usize, Files<'_>)]) -> BackupCatalog {
     let taken = |&(second, revision)| Backup {
         time: at(second),
         revision,
@@ -25,11 +25,12 @@ fn store(backups: &[(i64, u64)], chains: &[(usize, Files<'_>)]) -> Coverage {
         Chain::new(ChainId::of(&backups[base]), files.iter().copied().map(file).collect())
     };
     let chains = chains.iter().map(chain).collect();
-    Coverage { chains, ..Coverage::default() }.with_backups(backups.into_iter().rev().collect())
+    BackupCatalog { chains, ..BackupCatalog::default() }
+        .with_backups(backups.into_iter().rev().collect())
 }
 
-fn answer(coverage: &Coverage, moment: Moment) -> String {
-    match coverage.find(moment) {
+fn answer(catalog: &BackupCatalog, moment: Moment) -> String {
+    match catalog.find(moment) {
         Ok(found) => format!("{} to {}", found.span.first_revision, found.span.last_revision),
         Err(error) => error.to_string(),
     }
@@ -45,7 +46,7 @@ fn no_earlier_or_other_state_is_chosen_in_silence() {
     let idle = store(&[(0, 10), (60, 20)], &[(0, &[(11, 20, 5)])]);
     let just_wiped = store(&[(0, 10), (60, 1)], &[(0, &[(11, 20, 5)])]);
     let wiped = store(&[(0, 10), (60, 12)], &[(0, &[(11, 20, 5)]), (1, &[(13, 30, 65)])]);
-    for (coverage, moment, expected) in [
+    for (catalog, moment, expected) in [
         (&whole, Moment::Latest, "10 to 30"),
         (&whole, Moment::Revision(9), "9 is not recorded; the nearest backup is 0"),
         (&whole, Moment::Time(at(11)), "the last good revision is 30"),
@@ -63,7 +64,7 @@ fn no_earlier_or_other_state_is_chosen_in_silence() {
         (&wiped, Moment::Time(at(5)), "10 to 20"),
         (&wiped, Moment::Time(at(62)), "12 to 30"),
     ] {
-        let answer = answer(coverage, moment);
+        let answer = answer(catalog, moment);
         assert!(answer.contains(expected), "{moment}, {expected}: {answer}");
     }
 }
@@ -79,12 +80,8 @@ fn a_chain_stays_whole_from_the_last_backup_before_the_oldest_moment() {
         (&[(0, 10), (20, 3)], 99, 0),
         (&[(0, 10), (20, 40)], 99, 3),
     ] {
-        let coverage = store(backups, &[(0, files)]);
-        assert_eq!(
-            coverage.expired(&coverage.chains[0], at(oldest)).len(),
-            expected,
-            "{backups:?}"
-        );
+        let catalog = store(backups, &[(0, files)]);
+        assert_eq!(catalog.expired(&catalog.chains[0], at(oldest)).len(), expected, "{backups:?}");
     }
 }
 
@@ -92,8 +89,8 @@ fn a_chain_stays_whole_from_the_last_backup_before_the_oldest_moment() {
 fn only_files_of_the_same_finished_ten_minutes_without_a_gap_are_merged() {
     let files =
         [(1, 2, 1), (2, 2, 1), (3, 4, 2), (6, 7, 3), (8, 9, 4), (10, 11, 601), (12, 13, 602)];
-    let coverage = store(&[(0, 0)], &[(0, &files)]);
-    let groups = to_merge(&coverage.chains[0], at(700));
+    let catalog = store(&[(0, 0)], &[(0, &files)]);
+    let groups = to_merge(&catalog.chains[0], at(700));
     let firsts: Vec<Vec<_>> =
         groups.iter().map(|it| it.iter().map(|it| it.first).collect()).collect();
     assert_eq!(firsts, [[1, 3], [6, 8]]);
@@ -101,9 +98,9 @@ fn only_files_of_the_same_finished_ten_minutes_without_a_gap_are_merged() {
 
 #[test]
 fn latest_is_refused_if_newer_segments_have_lost_their_backup() {
-    let mut coverage = store(&[(0, 10), (60, 25)], &[(0, &[(11, 20, 5)]), (1, &[(26, 30, 65)])]);
-    coverage.backups.remove(0);
-    assert!(answer(&coverage, Moment::Latest).contains("without a usable backup"));
-    assert!(!coverage.recorded("clusters/prod").is_whole());
-    assert_eq!(answer(&coverage, Moment::Revision(20)), "10 to 20");
+    let mut catalog = store(&[(0, 10), (60, 25)], &[(0, &[(11, 20, 5)]), (1, &[(26, 30, 65)])]);
+    catalog.backups.remove(0);
+    assert!(answer(&catalog, Moment::Latest).contains("without a usable backup"));
+    assert!(!catalog.recorded("clusters/prod").is_whole());
+    assert_eq!(answer(&catalog, Moment::Revision(20)), "10 to 20");
 }
