@@ -1,5 +1,5 @@
 //! The course that all runbooks share: the Lease, the journal, and the loop of a step.
-//! Imports `adapter` and the folders below it.
+//! Imports `data`, `procedures` and `adapter`.
 
 pub(super) mod driver;
 pub(super) mod journal;

@@ -1,5 +1,5 @@
 //! The way in: from a caller's request to a plan, its turns and its status.
-//! Imports `tasks` and the folders below it. No other folder imports this one.
+//! Imports any other folder, and none imports this one.
 
 #[cfg(feature = "fake")]
 pub(super) mod fake;

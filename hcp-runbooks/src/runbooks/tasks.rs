@@ -1,5 +1,5 @@
 //! The parts that run. Each connects its decisions to the engine and the adapters.
-//! Imports `engine` and the folders below it.
+//! Imports `data`, `rules`, `procedures`, `adapter` and `engine`.
 
 pub(super) mod backup_selector;
 pub(super) mod clean_up;
