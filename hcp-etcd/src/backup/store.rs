@@ -19,6 +19,7 @@ pub(super) mod gcs;
 pub(super) mod growing;
 mod import;
 pub(super) mod janitor;
+mod kept;
 mod list;
 mod local_fold;
 mod losses;
@@ -27,7 +28,7 @@ mod past;
 mod policy;
 mod prune;
 mod records;
-mod restores;
+pub(super) mod restores;
 pub(super) mod scratch;
 pub(super) mod segment;
 mod segments;
@@ -141,6 +142,8 @@ pub struct BackupStore {
     pub(super) signatures: Signatures,
     pub(super) turns: Arc<Semaphore>,
     unstored: Option<Arc<Unstored>>,
+    /// Only the store of a runbook keeps a snapshot.
+    kept: Option<Arc<kept::KeptSnapshot>>,
     cache: Option<Arc<Cache>>,
     budgets: Arc<Budgets>,
     requires_encryption: bool,
@@ -163,6 +166,7 @@ impl BackupStore {
             signatures: Signatures::default(),
             turns: Arc::new(Semaphore::new(TURNS)),
             unstored: None,
+            kept: None,
             cache: None,
             budgets: Arc::default(),
             requires_encryption: false,

@@ -135,6 +135,12 @@ pub fn raised_revision(latest: u64, now: Timestamp) -> u64 {
     if by_time > latest { by_time } else { latest.saturating_add(BUMP) }
 }
 
+/// Returns the time at which [`raised_revision`] reaches this revision.
+#[cfg(all(feature = "backup", feature = "kube"))]
+pub(crate) fn time_of_revision(revision: u64) -> Option<Timestamp> {
+    Timestamp::from_millisecond((revision / WRITES).try_into().ok()?).ok()
+}
+
 /// Does the same as [`raised_revision`], and gives a copy its mark.
 pub(crate) fn first_revision(latest: u64, began: Timestamp, is_copy: bool) -> u64 {
     let raised = raised_revision(latest, began);

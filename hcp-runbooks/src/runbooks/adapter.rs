@@ -30,6 +30,7 @@ mod preparers;
 pub(crate) mod process;
 pub(crate) mod reader;
 mod remove;
+pub(crate) mod restore_record;
 mod saved_roots;
 mod script;
 mod send;

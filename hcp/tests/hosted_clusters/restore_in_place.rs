@@ -1,6 +1,7 @@
 //! Restores the etcd of a hosted cluster on a real kube-apiserver, from a real S3 server, into real members.
 
 mod beside_operators;
+mod choices;
 mod from_anything;
 mod operator;
 mod prepared;

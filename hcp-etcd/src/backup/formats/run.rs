@@ -6,6 +6,8 @@ use serde::{Deserialize, Serialize};
 use super::manifest::Backup;
 use super::refusal::RestoreRefusal;
 use super::settings::members_checksum;
+#[cfg(feature = "kube")]
+use crate::snapshot::restore::{BUMP, time_of_revision};
 use crate::snapshot::restore::{first_revision, token_of};
 use crate::snapshot::{Sha256Digest, raised_revision};
 use crate::topology::{EtcdUrl, MemberName};
@@ -87,6 +89,18 @@ impl Run {
     /// Returns the revision at which the new cluster starts, if its data have the revision `of_data`.
     pub(crate) fn first_revision(&self, of_data: u64, is_copy: bool) -> u64 {
         first_revision(of_data.max(self.above.unwrap_or(0)), self.began, is_copy)
+    }
+
+    /// Returns `began` and `above` for a cluster that has started at this revision, no later than `stopped`.
+    #[cfg(feature = "kube")]
+    pub(in crate::backup) fn start_for(
+        revision: u64,
+        stopped: Timestamp,
+    ) -> (Timestamp, Option<u64>) {
+        match time_of_revision(revision).filter(|time| *time <= stopped) {
+            Some(began) => (began, None),
+            None => (stopped, Some(revision.saturating_sub(BUMP))),
+        }
     }
 
     /// Returns the run with a cluster whose revisions are all higher than `highest`.

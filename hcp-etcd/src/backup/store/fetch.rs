@@ -64,6 +64,11 @@ impl BackupStore {
     ) -> Result<Option<Sha256Digest>, BackupError> {
         self.signatures.warn_if_ignored();
         let file = backup.snapshot_file();
+        if let Some(kept) = self.kept.as_ref().and_then(|kept| kept.file_of(backup)) {
+            let copied = super::kept::copy(kept, backup.size, output).await;
+            let object = file.path.to_string();
+            return copied.map(|()| None).map_err(|source| BackupError::Output { object, source });
+        }
         match &backup.encoded {
             None => Ok(self.download_tallied(&file, output).await?.before_trailer),
             Some(encoded) => {
@@ -117,11 +122,22 @@ impl BackupStore {
         let (file, failed) = (unnamed_file(&self.scratch)?, unusable_file(&self.scratch));
         let content = File::from_std(file.try_clone().map_err(&failed)?);
         self.copy_to_file(backup, content, &self.scratch).await?;
+        // A local fold is on this disk already.
+        let is_stored = self.unstored_backup(&backup.cluster) != Some(backup);
+        if let Some(kept) = self.kept.as_ref().filter(|_| is_stored) {
+            kept.offer(backup, &file);
+        }
         let (size, name, prefix) = (backup.size, backup.path().to_string(), prefix.to_owned());
         let finding =
             spawn_blocking(move || Index::of_file(file, size, name.as_ref(), prefix.as_bytes()));
         let found = finding.await.map_err(|panic| failed(panic.into()))?;
         Ok(found.map_err(RestoreError::from)?)
+    }
+
+    /// Returns a store that keeps the file of its last [`index`](Self::index), and reads that backup from there.
+    #[cfg(feature = "kube")]
+    pub(crate) fn keeping_snapshot(&self) -> Self {
+        Self { kept: Some(std::sync::Arc::default()), ..self.clone() }
     }
 
     /// Returns the keys that begin with `prefix`, with their values at the time of the backup.

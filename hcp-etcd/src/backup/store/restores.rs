@@ -13,6 +13,8 @@ use crate::backup::formats::manifest::directory;
 use crate::backup::formats::run::{DataPlace, Run, SharedRun};
 use crate::topology::MemberName;
 
+#[cfg(feature = "kube")]
+const RECORD_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(10);
 /// The number of restores that count for the choice of data.
 const REMEMBERED: usize = 8;
 
@@ -105,9 +107,27 @@ impl BackupStore {
         }
     }
 
-    /// Records a restore that one process has carried out for all members, which are still stopped.
+    /// Does the same as [`record_restore`](Self::record_restore), and returns a warning if that
+    /// fails. A full or read-only store must not keep etcd down.
     #[cfg(feature = "kube")]
-    pub(crate) async fn record_restore(
+    pub(crate) async fn try_record_restore(
+        &self,
+        cluster: &str,
+        run: &Run,
+        stopped: Timestamp,
+    ) -> Option<String> {
+        let recording = self.record_restore(cluster, run, stopped);
+        let problem = match tokio::time::timeout(RECORD_TIMEOUT, recording).await {
+            Ok(Ok(())) => return None,
+            Ok(Err(error)) => error.to_string(),
+            Err(elapsed) => elapsed.to_string(),
+        };
+        Some(unrecorded(&problem))
+    }
+
+    /// Records a restore that one process has carried out for all members.
+    #[cfg(feature = "kube")]
+    async fn record_restore(
         &self,
         cluster: &str,
         run: &Run,
@@ -155,6 +175,15 @@ impl BackupStore {
         self.signatures.check_writable()?;
         self.put_record(&place_path(cluster, number, &place.member), place).await
     }
+}
+
+/// Returns the warning for a restore that has no record, and logs that warning.
+#[cfg(feature = "kube")]
+pub(crate) fn unrecorded(problem: &str) -> String {
+    const WARNING: &str =
+        "the store does not know of this restore until the next backup; take one soon";
+    warn!(target: "hcp_etcd::unchecked", problem, "{WARNING}");
+    format!("{WARNING} ({problem})")
 }
 
 /// Returns the numbers of the restores, the highest first.

@@ -1,6 +1,8 @@
 //! The parts that the restore on hosts and that of a `StatefulSet` share.
 
 mod data_dir;
+#[cfg(feature = "kube")]
+pub mod data_path;
 mod host;
 mod host_place;
 mod host_result;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
-use tokio::time::{Instant, timeout};
+use tokio::time::Instant;
 
 use super::filling::Helpers;
 use super::guard::{Forecast, failed_template, stranded};
@@ -30,7 +30,6 @@ use crate::topology::MemberName;
 const PATIENCE: Duration = Duration::from_secs(5 * 60);
 /// The time for which a serving majority waits for the other members. Then they are left to a repair.
 const MINORITY_TIMEOUT: Duration = Duration::from_secs(2 * 60);
-const RECORD_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A plan that is being carried out.
 struct Procedure<'a, 'l> {
@@ -100,20 +99,13 @@ impl SetRestore {
         })
     }
 
-    /// Tells the store where the new branch comes from. A full or read-only store must not keep etcd down.
+    /// Tells the store where the new branch comes from.
     async fn record(&self) {
         let backup = &self.source.backup;
         if backup.is_local_file() || is_revision_of_copy(self.journal.revision) {
             return;
         }
-        let recording =
-            self.store.record_restore(&backup.cluster, &self.journal.run, SystemClock.now());
-        let problem = match timeout(RECORD_TIMEOUT, recording).await {
-            Ok(Ok(())) => return,
-            Ok(Err(error)) => error.to_string(),
-            Err(elapsed) => elapsed.to_string(),
-        };
-        tracing::warn!(target: "hcp_etcd::unchecked", problem, "the store does not know of this restore until the next backup; take one soon");
+        self.store.try_record_restore(&backup.cluster, &self.journal.run, SystemClock.now()).await;
     }
 }
 

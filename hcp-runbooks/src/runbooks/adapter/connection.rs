@@ -85,7 +85,7 @@ impl Connections {
             .map(|client| (with_time_limit(client, REQUEST_TIMEOUT), Memory::default()));
         Self {
             location,
-            store: store.clone(),
+            store: hcp_etcd::internal::data_path::keeping_snapshot(store),
             options: RunOptions::default(),
             process: Process::new(),
             home: if clients.len() == 1 { Side::Only } else { Side::Source },

@@ -41,7 +41,7 @@ pub(crate) fn newest_of(
     // etcd has lost its data, backups have no id.
     backups.retain(|backup| id.is_none() || backup.openshift_id.as_deref() == id);
     // A fold has a moment that somebody has chosen.
-    backups.retain(|backup| backup.folded.is_none());
+    backups.retain(|backup| backup.folded.is_none() && !backup.is_of_copy());
     let Some(newest) = backups.first() else { return Ok(None) };
     // The source of a move, or a restore that was undone, looks the same. Only a person knows which data count.
 

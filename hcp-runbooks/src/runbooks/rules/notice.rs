@@ -25,6 +25,7 @@ pub(crate) enum Notice {
     NewerSnapshot(Timestamp),
     NewerRecording(Timestamp),
     UnusableRecording(String),
+    DataChoice(String),
     FlawedEntry(String),
     NoHostName(String),
     PoolRollsOut(String),
@@ -128,6 +129,7 @@ impl fmt::Display for Notice {
                 f,
                 "NEWER DATA are recorded, until {time:.0}. To keep them, choose the moment `latest` instead of a backup, or `last-good` if etcd has lost data."
             ),
+            Self::DataChoice(warning) => write!(f, "Check the choice of data: {warning}."),
             Self::UnusableRecording(why) => {
                 write!(f, "A recording may have newer data, but cannot be used: {why}.")
             }

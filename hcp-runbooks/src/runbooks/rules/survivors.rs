@@ -11,7 +11,8 @@ use crate::runbooks::data::view::survivors::{MemberData, Survivors};
 pub(crate) fn find(reader: SideReader<'_>) -> Decision<Survivors> {
     let id = reader.cluster()?.and_then(|cluster| cluster.openshift_id.as_deref());
     // The backup of an etcd that has lost its data has no id.
-    let mut good = reader.backups()?.iter().filter(|backup| backup.open_loss().is_none());
+    let mut good =
+        reader.backups()?.iter().filter(|it| it.open_loss().is_none() && !it.is_of_copy());
     let backup = good.find(|backup| id.is_none() || backup.openshift_id.as_deref() == id);
     compared_with(reader, backup)
 }

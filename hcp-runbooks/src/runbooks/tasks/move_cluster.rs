@@ -8,12 +8,15 @@ use std::time::Duration;
 
 use futures_util::{FutureExt as _, TryFutureExt as _};
 use hcp_core::jiff::{SignedDuration, Timestamp};
+use hcp_etcd::backup::{DataChoice, Moment};
+use hcp_etcd::internal::data_path::FinishedRestore;
 use hcp_etcd::{Clock as _, SystemClock};
 use serde::{Serialize, Serializer};
 use serde_json::json;
 
 use crate::NextAction;
 use crate::runbooks::adapter::connection::Connections;
+use crate::runbooks::adapter::restore_record;
 use crate::runbooks::data::decision::{Decision, Views};
 use crate::runbooks::data::effect::joined;
 use crate::runbooks::data::error::Fault;
@@ -27,6 +30,7 @@ use crate::runbooks::engine::driver::{Opening, PlanState, Runbook, Work, claim};
 use crate::runbooks::engine::journal::{Journal, new_run};
 use crate::runbooks::engine::step_loop;
 use crate::runbooks::procedures::move_cluster::context::{DecisionContext, wanted_nodes};
+use crate::runbooks::procedures::move_cluster::state::start_of;
 use crate::runbooks::procedures::move_cluster::state::{Event, MoveState};
 use crate::runbooks::procedures::move_cluster::table::{Step, Transfer};
 use crate::runbooks::procedures::move_cluster::{decide, forward, outage, plan, turn};
@@ -210,9 +214,21 @@ impl Runbook for MoveCluster {
     fn conclude(&self, state: MoveState, mut result: RunResult) -> Work<'_, RunResult> {
         result.outage_seconds = state.downtime.longest;
         result.notes.extend(state.downtime.since.map(|_| UNSEEN_ARRIVAL.to_owned()));
+        let last_data = state.last_restored().map(|(side, backup)| (side, backup.clone()));
         let note = if state.is_undo() { state.went_back_for } else { state.network_left };
         result.notes.extend(note.inspect(|note| tracing::warn!(target: LOG_TARGET, "{note}")));
-        ready(Ok(result)).boxed()
+        async move {
+            if let Some((side, backup)) = &last_data {
+                // A move leaves no good data behind, so it never counts as a mistake.
+                let asked = DataChoice::At(Moment::LastGood);
+                let (stopped, revision) = (backup.time, start_of(backup));
+                let restore = FinishedRestore { backup, recipe: None, asked, stopped, revision };
+                let connections = &self.plan_state.connections;
+                result.notes.extend(restore_record::write(connections, *side, restore).await);
+            }
+            Ok(result)
+        }
+        .boxed()
     }
 
     fn end(&self, journal: Journal<MoveState>, old: Option<Namespace>) -> Work<'_, ()> {

@@ -9,9 +9,12 @@ use hcp_core::jiff::Timestamp;
 use serde::{Serialize, Serializer};
 use serde_json::json;
 
-use super::backup_selector::{BackupSelector, write_id};
+use super::backup_selector::{
+    BackupSelector, SelectedData, finished_restore, revision_above_store, write_id,
+};
 use super::unused_recording::UnusedRecording;
 use crate::runbooks::adapter::connection::Connections;
+use crate::runbooks::adapter::restore_record;
 use crate::runbooks::data::decision::{Decision, Views};
 use crate::runbooks::data::error::Fault;
 use crate::runbooks::data::location::Side;
@@ -55,7 +58,8 @@ impl RecoverCluster {
         let begun = begun.map(|entry| entry.state);
         let run = new_run();
         let earlier = begun.as_ref().map(|begun| (&*begun.backup, begun.fold.as_ref()));
-        let (named, fold) = selector.resolve(&mut connections, earlier).await?;
+        let SelectedData { named, fold, notices } =
+            selector.resolve(&mut connections, earlier).await?;
         let mut state = step_loop::attempt(&connections, &run, |views, now| {
             plan::choose(begun.as_ref(), named.as_ref(), &run, views.reader(Side::Destination, now))
         })
@@ -64,6 +68,11 @@ impl RecoverCluster {
             fold.repeat(&mut connections, &state.backup).await?;
         }
         state.fold = fold;
+        if begun.is_none() {
+            let cluster = &state.backup.cluster;
+            state.revision =
+                revision_above_store(&connections.store, cluster, state.revision).await;
+        }
         let of_archive = connections.open(&state.backup).await?;
         let mut planned = Self {
             plan_state: PlanState::new(connections, state.clone(), begun.is_some()),
@@ -82,7 +91,7 @@ impl RecoverCluster {
                 unfit.map(|fault| Box::new(planned.plan_state.describe(fault)));
         }
         planned.notices = planned.attempt(state.clone(), plan::notices).await?;
-        planned.notices.extend(of_archive);
+        planned.notices.extend(notices.into_iter().chain(of_archive));
         if begun.is_none() && state.backup.folded.is_none() {
             let store = &planned.plan_state.connections.store;
             planned
@@ -151,6 +160,11 @@ impl Runbook for RecoverCluster {
     fn conclude(&self, state: RecoverState, mut result: RunResult) -> Work<'_, RunResult> {
         async move {
             if !state.is_undo {
+                let RecoverState { backup, fold, since, revision, .. } = &state;
+                let restore = finished_restore(backup, fold.as_ref(), *since, *revision);
+                let connections = &self.plan_state.connections;
+                let note = restore_record::write(connections, Side::Destination, restore).await;
+                result.notes.extend(note);
                 result.recovered = Some(self.attempt(state, adoption::report).await?);
             }
             Ok(result)

@@ -9,10 +9,13 @@ use hcp_core::jiff::Timestamp;
 use serde::{Serialize, Serializer};
 use serde_json::json;
 
-use super::backup_selector::{BackupSelector, write_id};
+use super::backup_selector::{
+    BackupSelector, SelectedData, finished_restore, revision_above_store, write_id,
+};
 use super::unused_recording::UnusedRecording;
 use crate::NextAction;
 use crate::runbooks::adapter::connection::Connections;
+use crate::runbooks::adapter::restore_record;
 use crate::runbooks::data::decision::{Decision, SideReader, Views};
 use crate::runbooks::data::error::{Fault, Stopped};
 use crate::runbooks::data::location::Side;
@@ -66,8 +69,10 @@ impl RestoreInPlace {
         let run = found.as_ref().map_or(run, |found| found.run.clone());
         let kept =
             found.as_ref().filter(|found| resume_mode != ResumeMode::Replace || !found.has_begun());
+        let is_by_moment = matches!(selector, BackupSelector::At(_));
         let earlier = kept.map(|kept| (&*kept.backup, kept.fold.as_ref()));
-        let (named, fold) = selector.resolve(&mut connections, earlier).await.map_err(describe)?;
+        let SelectedData { named, fold, mut notices } =
+            selector.resolve(&mut connections, earlier).await.map_err(describe)?;
         if let Some((kept, fold)) = kept.zip(fold.as_ref())
             && named.is_none()
             && resume_mode != ResumeMode::Undo
@@ -82,7 +87,7 @@ impl RestoreInPlace {
             Ok((plan::risks(&state, resume_mode, reader)?, Details::of(&state, reader)?, state))
         })
         .await;
-        let (risks, details, state, obstacle) = match (planned.map_err(describe), found) {
+        let (risks, details, mut state, obstacle) = match (planned.map_err(describe), found) {
             (Ok((risks, details, state)), _) => {
                 (risks, details, RestoreState { fold, ..state }, None)
             }
@@ -98,11 +103,14 @@ impl RestoreInPlace {
             ResumeMode::Replace => true,
             ResumeMode::Undo => false,
         };
-        let notices = if has_choice && state.backup.folded.is_none() {
-            UnusedRecording::after(&connections.store, &state.backup).boxed().await.notices
-        } else {
-            Vec::new()
-        };
+        let store = &connections.store;
+        if has_choice {
+            let cluster = &state.backup.cluster;
+            state.revision = revision_above_store(store, cluster, state.revision).await;
+        }
+        if has_choice && state.backup.folded.is_none() && !is_by_moment {
+            notices.extend(UnusedRecording::after(store, &state.backup).boxed().await.notices);
+        }
         let warnings = warnings(&risks, &location);
         let plan_state =
             PlanState { obstacle, warnings, ..PlanState::new(connections, state, is_continued) };
@@ -216,6 +224,12 @@ impl Runbook for RestoreInPlace {
             let left = self.attempt(state.clone(), decide::left).await?;
             let left = warnings(&left, &self.plan_state.connections.location);
             result.notes.extend(left.iter().map(|work| format!("{work:#}")));
+            if !state.is_undo() {
+                let RestoreState { backup, fold, since, revision, .. } = &state;
+                let restore = finished_restore(backup, fold.as_ref(), *since, *revision);
+                let connections = &self.plan_state.connections;
+                result.notes.extend(restore_record::write(connections, Side::Only, restore).await);
+            }
             self.attempt(state, resume::outdate_undone_backup).await.map(|()| result)
         }
         .boxed()

@@ -11,6 +11,7 @@ use serde_json::Value;
 use super::phase::{Phase, Route};
 use super::table::{Guard, Row, Step, Transfer};
 use crate::runbooks::data::effect::{Handover, ScriptArguments};
+use crate::runbooks::data::location::Side;
 use crate::runbooks::data::outage::Downtime;
 use crate::runbooks::data::steps::{RunState, number};
 use crate::runbooks::data::view::workloads::ETCD;
@@ -198,6 +199,19 @@ impl MoveState {
     /// the destination gets writes that nobody has given up.
     pub(crate) fn stays_given_up(&self) -> bool {
         self.destination_is_given_up && self.done() > 0
+    }
+
+    /// Returns the side that stays, and the backup that has all its first data. Returns `None` if
+    /// the source has kept its data, or if a backup of the destination already follows the tail.
+    pub(crate) fn last_restored(&self) -> Option<(Side, &Arc<Backup>)> {
+        if self.is_undo() {
+            let returned = self.backups.returned.as_ref();
+            return Some((Side::Source, returned.filter(|_| self.backups.source_is_replaced)?));
+        }
+        Some((
+            Side::Destination,
+            self.backups.moved.as_ref().filter(|_| self.backups.tail.is_none())?,
+        ))
     }
 
     /// Returns the data that etcd gets on the side that stays.

@@ -1,0 +1,69 @@
+//! The parts of a restore that the runbooks for hosted clusters share with the other restores.
+
+use std::fmt::Display;
+
+use jiff::Timestamp;
+
+use crate::backup::formats::run::Run;
+use crate::backup::store::restores::unrecorded;
+use crate::backup::{Backup, BackupStore, Chosen, DataChoice, FoldRecipe};
+use crate::topology::Topology;
+
+/// A restore that can no longer be undone.
+#[derive(Debug)]
+#[expect(clippy::exhaustive_structs, reason = "only this workspace uses the type")]
+pub struct FinishedRestore<'a> {
+    /// The data.
+    pub backup: &'a Backup,
+    /// The way to the data, if they are a local fold.
+    pub recipe: Option<&'a FoldRecipe>,
+    /// The data that the caller has asked for.
+    pub asked: DataChoice,
+    /// A time after all writes of the old cluster, and before those of the new cluster.
+    pub stopped: Timestamp,
+    /// The revision at which the new cluster has started.
+    pub revision: u64,
+}
+
+impl FinishedRestore<'_> {
+    /// Tells the store where the data of these members come from. Returns a warning if that fails.
+    pub async fn record(
+        self,
+        store: &BackupStore,
+        members: Result<&Topology, impl Display + Send>,
+    ) -> Option<String> {
+        let members = match members {
+            Ok(topology) => topology.members().iter(),
+            Err(problem) => return Some(unrecorded(&problem.to_string())),
+        };
+        let (began, above) = Run::start_for(self.revision, self.stopped);
+        let run = Run {
+            began,
+            stopped: None,
+            asked: self.asked.to_string(),
+            backup: self.backup.id().to_owned(),
+            recipe: self.recipe.cloned(),
+            sha256: self.backup.sha256,
+            members: members.map(|it| (it.name.clone(), it.peer_url.clone())).collect(),
+            above,
+        };
+        Box::pin(store.try_record_restore(&self.backup.cluster, &run, self.stopped)).await
+    }
+}
+
+/// Returns a store with which the plan and the transfer of a restore share one download.
+#[must_use]
+pub fn keeping_snapshot(store: &BackupStore) -> BackupStore {
+    store.keeping_snapshot()
+}
+
+/// Returns the way to the chosen data, if they are a local fold.
+#[must_use]
+pub fn recipe_of(chosen: &Chosen) -> Option<FoldRecipe> {
+    chosen.recipe.clone()
+}
+
+/// Returns the highest revision that the store knows, or 0 if the store cannot be listed.
+pub async fn highest_revision(store: &BackupStore, cluster: &str) -> u64 {
+    Box::pin(store.catalog(cluster)).await.map_or(0, |catalog| catalog.highest_revision())
+}
