@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 use hcp::core::ShellCommand;
-use hcp::etcd::recovery::{HostMember, HostReplacement, Outcome, Reason};
-use hcp::etcd::{Client, EtcdUrl, MemberName};
+use hcp::etcd::recovery::{HostMember, HostReplacement, Outcome, Progress, Reason};
+use hcp::etcd::{Client, EtcdUrl, MemberDiagnosis, MemberName};
 use tokio_util::sync::CancellationToken;
 
 use super::next::Subject;
@@ -49,7 +49,7 @@ impl OnHost {
                 "with --endpoints, run this command on the host of the failed member, and add --member NAME --data-dir DIRECTORY",
             ));
         };
-        let mut member = HostMember::new(name, data_dir, async |settings| {
+        let mut member = HostMember::new(name.clone(), data_dir, async |settings| {
             note(settings);
             Ok(())
         });
@@ -67,8 +67,20 @@ impl OnHost {
         if !consent.agree(plan.to_string(), &plan, output).await? {
             return Ok(Exit::Done);
         }
-        let report = reporter("replacing the member".to_owned());
-        let outcome = Box::pin(plan.run(&CancellationToken::new(), report)).await?;
+        let mut report = reporter("replacing the member".to_owned());
+        let mut is_voter = false;
+        let watch = |progress: &Progress<'_>| {
+            if let Progress::Decided { diagnosis, .. } = progress {
+                is_voter = diagnosis.member(&name).is_some_and(MemberDiagnosis::is_healthy_voter);
+            }
+            report(progress);
+        };
+        let outcome = Box::pin(plan.run(&CancellationToken::new(), watch)).await?;
+        if is_voter && !matches!(outcome, Outcome::Healthy(_)) {
+            note(format!(
+                "{name} is replaced, and serves as a voter; but the cluster is not proved to be healthy"
+            ));
+        }
         let hints = match &outcome {
             Outcome::Refused(plan) => hints_for(&plan.reasons),
             Outcome::TimedOut(_) => vec!["to resume, run the same command again".to_owned()],
@@ -84,9 +96,13 @@ impl OnHost {
 
 /// Returns the flags and the commands that answer these reasons against a replacement.
 pub(crate) fn hints_for(reasons: &[Reason]) -> Vec<String> {
+    let is_elsewhere = |name| {
+        reasons.iter().any(|it| matches!(it, Reason::NoSupervisor { member } if member == name))
+    };
     let mut hints = Vec::new();
     for reason in reasons {
         let hint = match reason {
+            Reason::NeverSeen { member, .. } if is_elsewhere(member) => continue,
             Reason::HistoryLost { .. } | Reason::HoldsMore { .. } | Reason::NeverSeen { .. } => {
                 let accept = with_flags(ShellCommand::new("--accept-cluster"), &[]);
                 format!(

@@ -110,6 +110,20 @@ async fn a_member_moves_to_a_new_address() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_voter_that_was_added_by_hand_gets_its_settings() {
+    let (mut hosts, mut etcd) = three_members().await;
+    stop_member(&mut hosts).await;
+    let list = etcd.member_list().await.unwrap();
+    let old = list.members().iter().find(|member| member.name() == "m2").unwrap().id();
+    let remove = async || etcd.member_remove(old).await.ok();
+    eventually("the removal", PATIENCE, remove).await.unwrap();
+    let add = async || etcd.member_add([hosts.peer_url(2)], None).await.ok();
+    eventually("the new voter", PATIENCE, add).await.unwrap();
+    replace(&mut hosts, &mut etcd, REPLACE).await;
+    assert!(!log_of(&hosts).contains("needs a human"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_start_with_the_old_settings_is_mended_by_a_repeat() {
     let (mut hosts, mut etcd) = three_members().await;
     stop_member(&mut hosts).await;

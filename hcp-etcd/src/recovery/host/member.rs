@@ -190,6 +190,10 @@ impl MemberControl for HostMember {
         if proof.data_id() != Some(&process.data_id) {
             return Err(ControlError::stale(action, member.clone(), "its data have changed"));
         }
+        if self.memory().learner.is_some() && process.data == DataState::Present {
+            let problem = "etcd was started, but has not joined, probably because it has its old settings; stop etcd and its supervisor, and repeat the replacement";
+            return Err(ControlError::new(action, member.clone(), problem));
+        }
         self.check_replaceable(member).await?;
         let old_data = self.blocking(action, member, |own| own.files.set_aside()).await?;
         let settings = JoinSettings { member: member.clone(), members: cluster.to_vec(), old_data };

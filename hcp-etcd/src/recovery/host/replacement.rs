@@ -14,7 +14,7 @@ use super::member::HostMember;
 use super::seat::{HostSeat, KnownUrls, peer_urls};
 use super::workspace::Workspace;
 use crate::address::is_on_this_host;
-use crate::diagnosis::{Diagnosis, DiagnosisPolicy, History, diagnose};
+use crate::diagnosis::{Diagnosis, DiagnosisPolicy, History, MemberDiagnosis, diagnose};
 use crate::grpc::Client;
 use crate::health::Observation;
 use crate::recovery::logbook::{Logbook, LogbookFile, change};
@@ -163,19 +163,26 @@ impl HostReplacement {
         if self.accepts_cluster && !self.diagnosis.member(&member).is_some_and(has_answered) {
             Box::pin(executor.accept_cluster()).await?;
         }
+        let mut is_replaced = false;
         let outcome = loop {
             let pause = cancel.child_token();
             let searched_at = Instant::now();
             let declared = client_url_of(&executor, &member);
             let mut is_outdated = false;
             let watch = |event: &Progress<'_>| {
-                progress(event);
                 if let Progress::Decided { diagnosis, .. } = event {
+                    is_replaced =
+                        diagnosis.member(&member).is_some_and(MemberDiagnosis::is_healthy_voter);
                     is_outdated = has_other_client_url(diagnosis, &member, declared.as_ref());
                     if is_outdated && searched_at.elapsed() > SEARCH_INTERVAL {
                         pause.cancel();
                     }
+                    // That plan is about an address which the next search replaces.
+                    if is_outdated {
+                        return;
+                    }
                 }
+                progress(event);
             };
             let outcome = Box::pin(executor.run(&pause, watch)).await?;
             if cancel.is_cancelled() || !(is_outdated || pause.is_cancelled()) {
@@ -189,7 +196,10 @@ impl HostReplacement {
                 break outcome;
             }
         };
-        if matches!(outcome, Outcome::Healthy(_)) {
+        // Another member may have failed, too.
+        if matches!(outcome, Outcome::Healthy(_))
+            || is_replaced && matches!(outcome, Outcome::Refused(_))
+        {
             blocking(&directory, move || workspace.finish()).await?;
         }
         Ok(outcome)
@@ -200,7 +210,7 @@ fn client_url_of(executor: &Executor<Client, HostMember>, member: &MemberName) -
     executor.topology().member(member).map(|own| own.client_url.clone())
 }
 
-const fn has_answered(member: &crate::MemberDiagnosis) -> bool {
+const fn has_answered(member: &MemberDiagnosis) -> bool {
     member.answers_as.is_some()
 }
 
@@ -231,7 +241,7 @@ fn check_host(
         || host.runs_anywhere().map_err(unusable(&host.files.data_dir))?;
     // A kill after the promotion leaves only the comparison.
     let is_promoted = recorded.is_some_and(|url| host.old_peer_urls.contains(&url))
-        && diagnosis.member(&host.name).is_some_and(crate::MemberDiagnosis::is_healthy_voter);
+        && diagnosis.member(&host.name).is_some_and(MemberDiagnosis::is_healthy_voter);
     if runs && !seat.is_joining() && !is_promoted {
         return Err(ReplacementError::Running { member: host.name.clone() });
     }
@@ -264,7 +274,7 @@ fn has_other_client_url(
     member: &MemberName,
     declared: Option<&EtcdUrl>,
 ) -> bool {
-    let silent = diagnosis.member(member).filter(|own| own.is_learner() && !has_answered(own));
+    let silent = diagnosis.member(member).filter(|own| !has_answered(own));
     let mut entries = diagnosis.membership.iter().flat_map(|list| &list.members);
     let Some(entry) = entries.find(|entry| silent.is_some_and(|own| own.id == Some(entry.id)))
     else {
@@ -302,7 +312,7 @@ impl fmt::Display for HostReplacement {
         for other in diagnosis.replaceable_members().filter(|other| other.name != *member) {
             writeln!(
                 f,
-                "warning: {} has failed too, and etcd adds no member while a voter is down; start that member, or also replace it on its host",
+                "warning: {} has failed too, so etcd may refuse the new member, and the data cannot be compared at the end; start that member, or also replace it on its host",
                 other.name
             )?;
         }
