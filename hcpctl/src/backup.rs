@@ -359,7 +359,7 @@ fn warn_of_loss(backup: &Backup) {
         ));
     } else if let Some(deletion) = backup.open_deletion() {
         note(format!(
-            "warning: {deletion}\n  hint: restore {cluster} with --at last-good, or run `{accept}`"
+            "warning: {deletion}\n  hint: to undo the deletion, and to drop all later writes, restore {cluster} with --at last-good\n  hint: if the deletion was intended, run `{accept}`"
         ));
     }
 }

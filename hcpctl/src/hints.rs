@@ -157,7 +157,7 @@ fn of_refusal(refusal: &RestoreRefusal) -> Vec<String> {
         RestoreRefusal::Running { serving, .. } if !serving.is_empty() => {
             format!("to replace only this member, run `{}`", replace_instead(serving))
         }
-        RestoreRefusal::Running { .. } if invocation::has_any(&["copy"]) => {
+        RestoreRefusal::CopyAddressInUse { .. } => {
             "to give the copy a free address, add --initial-cluster NAME=PEER-URL".to_owned()
         }
         RestoreRefusal::TwoBranches { original, copy, .. } => {

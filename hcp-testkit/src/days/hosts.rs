@@ -98,10 +98,12 @@ impl<W: World> Play<'_, W> {
     pub(super) fn restore_copy(&mut self) -> Played {
         self.back_up_late_volumes()?;
         self.world.copy(CopyAction::Stop)?;
+        // A copy replaces only the data of a marked copy.
+        let has_unmarked_data = self.spare == SpareHost::RestoredByHand;
         self.spare = SpareHost::Idle;
         if self.dice.percent(20) {
             return self.restore_copy_by_hand();
-        } else if self.dice.percent(50) {
+        } else if self.dice.percent(50) || has_unmarked_data {
             self.world.disk(SPARE_HOST, DiskAction::Wipe)?;
         }
         self.look()?;

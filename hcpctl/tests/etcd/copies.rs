@@ -139,6 +139,46 @@ async fn a_person_decides_between_two_living_branches() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn an_accepted_copy_wins_over_an_original_that_was_restored_meanwhile() {
+    let mut original = Host::with_keys(20).await;
+    original.take();
+    let mut spare = spare_hosts(&original);
+    spare.run(&format!("{} --copy", restore_onto(&spare, 1)), 0);
+    let mut copy = spare.start_all(1).await;
+    let first = take_id(&spare);
+    original.stop().await;
+    original.restore("", 0);
+    original.start().await;
+    let restored = take_id(&original.hosts);
+    for backup in [&first, &restored] {
+        spare.run(&format!("backup accept main --backup {backup} --yes"), 0);
+        assert!(spare.run("backup list main", 0).contains(&format!("chooses the backup {backup}")));
+    }
+
+    put(&mut copy, 100..105).await;
+    let taken = spare.run("backup take main ETCD", 0);
+    spare.run(&printed_run(&taken, "the production by now, "), 0);
+    assert!(spare.run("backup drill main", 0).contains("etcd has 25 keys"));
+    let taken = original.take();
+    assert!(spare.run("backup drill main", 0).contains("etcd has 25 keys"));
+    spare.run(&printed_run(&taken, "the production by now, "), 0);
+    assert!(spare.run("backup drill main", 0).contains("etcd has 20 keys"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_copy_takes_neither_the_address_nor_the_directory_of_the_original() {
+    let mut host = Host::with_keys(2).await;
+    host.take();
+    let at_same_address = restore_onto(&host.hosts, 1).replace("dir m0", "dir m1");
+    let refusal = host.hosts.run(&format!("{at_same_address} --copy"), 1);
+    assert!(refusal.contains("a free address") && !refusal.contains("stop etcd on all hosts"));
+    host.stop().await;
+    let elsewhere = format!("--copy --initial-cluster m0={}", host.hosts.peer_url(1));
+    assert!(host.restore(&elsewhere, 1).contains("give the copy an empty directory"));
+    assert!(!host.hosts.path("m0/member.old-1").exists());
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_restore_with_etcdutl_is_no_loss() {
     let mut host = Host::with_keys(20).await;
     let good = take_id(&host.hosts);

@@ -28,6 +28,12 @@ pub(in crate::backup) struct CopyPair {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(in crate::backup) struct ChosenClusters {
     pub(in crate::backup) clusters: Vec<ClusterId>,
+    /// The rivals of these clusters that no manifest names.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(in crate::backup) pairs: Vec<CopyPair>,
+    /// The starts of the restores that have gone to other addresses while the last chosen cluster ran.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(in crate::backup) restores_of_rivals: Vec<Timestamp>,
 }
 
 /// The reason why a backup counts as that of a copy.

@@ -123,6 +123,22 @@ pub enum RestoreRefusal {
         /// The client URLs of the members that run, if they are a majority, and the member on this host is stopped.
         serving: Vec<String>,
     },
+    /// The data directory of a copy has the data of an etcd that is no copy.
+    #[error("{} has the data of an etcd that is no copy, perhaps of the production; give the copy an empty directory, or move these data away", data_dir.display())]
+    #[non_exhaustive]
+    CopyOverOriginal {
+        /// The data directory.
+        data_dir: PathBuf,
+    },
+    /// Another etcd accepts connections at the peer URL that a member of the copy would get.
+    #[error(
+        "another etcd answers at the peer URL that {member} would get in the copy; give the copy a free address, or stop the earlier copy"
+    )]
+    #[non_exhaustive]
+    CopyAddressInUse {
+        /// The member of the copy.
+        member: MemberName,
+    },
     /// Two clusters are backed up under one name, and the copy has newer data than the original.
     #[error(
         "two etcd clusters are backed up under this name, and the store cannot tell which is the production: the original has the backup {} and data up to {original_time:.0}; a copy at other addresses has the backup {} from {copy_time:.0}; accept the branch of the production, or name a backup",

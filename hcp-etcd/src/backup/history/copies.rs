@@ -95,18 +95,45 @@ impl BackupCatalog {
     /// this catalog is that history already.
     pub(in crate::backup) fn seen_from_copy(&self, cluster: ClusterId) -> Option<Self> {
         self.judge(&self.pairs_in(&self.backups), cluster, Timestamp::MAX)?;
-        let Some(own) = self.backups.iter().rfind(|backup| backup.cluster_id == cluster) else {
-            return Some(self.seen_from(cluster, Vec::new()));
-        };
-        // The retention may have deleted the first backup.
-        let as_copy = own.copy_pairs().iter().filter(|pair| pair.copy == cluster);
-        let since = as_copy.map(|pair| pair.since).fold(own.time, Timestamp::min);
-        // The other cluster may have been restored since, and then has an id that no pair names.
-        let later = self.backups.iter().filter(|it| it.cluster_id != cluster && it.time > since);
-        let pairs = later.map(|other| CopyPair { since, ..CopyPair::between(other, own) });
-        let mut view = self.seen_from(cluster, pairs.collect());
-        view.restores.retain(|run| run.time() < since);
+        let rivals = self.rivals_of(cluster);
+        let since = rivals.first().map(|pair| pair.since);
+        let mut view = self.seen_from(cluster, rivals);
+        view.restores.retain(|run| since.is_none_or(|since| run.time() < since));
         Some(view)
+    }
+
+    /// Returns a pair for each cluster at other addresses that was backed up since this cluster's
+    /// first backup. A restore gives a cluster an id that no stored pair names.
+    fn rivals_of(&self, cluster: ClusterId) -> Vec<CopyPair> {
+        let Some((first, since)) = self.beginning_of(cluster) else { return Vec::new() };
+        let mut pairs: Vec<CopyPair> = Vec::new();
+        for other in self.backups.iter().filter(|it| it.imported.is_none() && it.time > since) {
+            if other.cluster_id != cluster
+                && other.is_elsewhere_than(first.members())
+                && pairs.iter().all(|pair| pair.original != other.cluster_id)
+            {
+                pairs.push(CopyPair { since, revision: None, ..CopyPair::between(other, first) });
+            }
+        }
+        pairs
+    }
+
+    /// Returns the starts of the restores onto other addresses since this cluster's first backup.
+    fn restores_beside(&self, cluster: ClusterId) -> Vec<Timestamp> {
+        let Some((first, since)) = self.beginning_of(cluster) else { return Vec::new() };
+        let is_beside = |run: &&Run| {
+            run.time() > since && first.is_elsewhere_than(Some(run.members_checksum()))
+        };
+        let restores = self.restores.iter().chain(&self.restores_of_copies);
+        restores.filter(is_beside).map(|run| run.began).collect()
+    }
+
+    /// Returns the oldest stored backup of a cluster, and the time of its first backup, which the retention may have deleted.
+    fn beginning_of(&self, cluster: ClusterId) -> Option<(&Backup, Timestamp)> {
+        let own = self.backups.iter().filter(|backup| backup.cluster_id == cluster);
+        let oldest = own.min_by_key(|backup| backup.time)?;
+        let as_copy = oldest.copy_pairs().iter().filter(|pair| pair.copy == cluster);
+        Some((oldest, as_copy.map(|pair| pair.since).fold(oldest.time, Timestamp::min)))
     }
 
     /// Does the same as [`seen_from_copy`](Self::seen_from_copy), for any cluster.
@@ -118,6 +145,7 @@ impl BackupCatalog {
     pub(super) fn seen_from(&self, cluster: ClusterId, assumed: Vec<CopyPair>) -> Self {
         let mut view = Self { assumed, ..self.clone() };
         view.chosen.choose(cluster);
+        view.chosen.restores_of_rivals = self.restores_beside(cluster);
         view.chains.append(&mut view.chains_of_copies);
         // The writer must not let the recordings of the other cluster expire.
         view.chains.retain(|chain| chain.id.cluster_id() == Some(cluster));
@@ -142,8 +170,15 @@ impl BackupCatalog {
     pub(in crate::backup) fn choosing(&self, cluster: ClusterId) -> ChosenClusters {
         let mut chosen = self.chosen.clone();
         chosen.choose(cluster);
+        chosen.restores_of_rivals = self.restores_beside(cluster);
+        let known = self.pairs_in(&self.backups);
+        let is_known = |rival: &CopyPair| {
+            let mut ids = known.iter().map(|pair| [pair.original, pair.copy]);
+            ids.any(|ids| ids.contains(&rival.original) && ids.contains(&cluster))
+        };
+        chosen.pairs.extend(self.rivals_of(cluster).into_iter().filter(|rival| !is_known(rival)));
         // A restore has given the production another id than that in the pair.
-        for CopyPair { original, copy, .. } in self.pairs_in(&self.backups) {
+        for CopyPair { original, copy, .. } in known {
             if !chosen.clusters.contains(&original) && !chosen.clusters.contains(&copy) {
                 chosen.clusters.push(original);
             }
@@ -211,6 +246,9 @@ impl BackupCatalog {
     }
 
     fn is_outlived(&self, run: &Run) -> bool {
+        if self.chosen.restores_of_rivals.contains(&run.began) {
+            return true;
+        }
         let is_recorded_later = || {
             let mut recorded_ranges = self.recorded_ranges().into_iter();
             recorded_ranges
@@ -225,7 +263,9 @@ impl BackupCatalog {
     fn pairs_in(&self, backups: &[Backup]) -> Vec<CopyPair> {
         let stored = backups.iter().filter(|backup| backup.imported.is_none());
         let mut pairs: Vec<CopyPair> = Vec::new();
-        for pair in stored.flat_map(Backup::copy_pairs).chain(&self.assumed) {
+        for pair in
+            stored.flat_map(Backup::copy_pairs).chain(&self.chosen.pairs).chain(&self.assumed)
+        {
             if pairs.iter().all(|known| (known.original, known.copy) != (pair.original, pair.copy))
             {
                 pairs.push(*pair);
@@ -319,4 +359,46 @@ pub(super) fn evidence_of_pairs(backups: &[Backup]) -> Vec<std::ops::RangeInclus
         }
     }
     times
+}
+
+#[cfg(test)]
+#[cfg(feature = "compression")]
+mod tests {
+    use crate::backup::{Backup, BackupStore, DataChoice, DataWarning, Moment};
+    use crate::snapshot::restore::{COPY_MARK, MARK, above_in};
+
+    #[tokio::test]
+    async fn the_false_loss_of_0_1_4_after_a_rehearsal_is_ignored() {
+        let store = BackupStore::directory("tests/data/released/store-rehearsed").unwrap();
+        let backups = store.list("main").await.unwrap();
+        let copies: Vec<_> = backups.iter().map(Backup::is_of_copy).collect();
+        assert_eq!(copies, [false, false, false, true]);
+        assert!(backups.iter().all(|backup| backup.open_loss().is_none()));
+        for moment in [Moment::Latest, Moment::LastGood] {
+            let chosen = Box::pin(store.choose("main", &DataChoice::At(moment))).await.unwrap();
+            assert_eq!((chosen.backup.revision, chosen.backup.keys), (5, 4));
+            assert!(matches!(chosen.warnings[..], [DataWarning::LivingCopy { .. }]));
+        }
+    }
+
+    #[tokio::test]
+    async fn the_frozen_store_keeps_its_accepted_copy_and_the_places_of_its_restore() {
+        let store = BackupStore::directory("tests/data/released/store-copied").unwrap();
+        let chosen = Box::pin(store.choose("main", &DataChoice::default())).await.unwrap();
+        assert_eq!(chosen.backup.keys, 2);
+        let [pair] = chosen.backup.copy_pairs() else { panic!("{:?}", chosen.backup) };
+        assert!(pair.is_declared && pair.copy == chosen.backup.cluster_id);
+
+        let rejected = store.list("main").await.unwrap().pop().unwrap();
+        let restore = store.last_restore("main").await.unwrap().1.unwrap();
+        assert!(rejected.is_of_copy() && restore.run.above >= Some(chosen.backup.revision));
+        assert_eq!(restore.run.revision(), rejected.revision);
+        let [place] = &restore.places[..] else { panic!("no place") };
+        assert_eq!((&*place.host, &*place.directory), ("host-a", "/srv/m1"));
+
+        let marks = std::path::Path::new("tests/data/released/copied");
+        let token = std::fs::read_to_string(marks.join(MARK)).unwrap();
+        assert!(marks.join(COPY_MARK).exists() && above_in(&token) < restore.run.above);
+        assert!(above_in(&token).is_some());
+    }
 }

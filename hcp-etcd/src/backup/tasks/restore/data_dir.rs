@@ -114,9 +114,26 @@ impl HostOptions {
 
     /// Returns the name of the member that has written the data. Blocks.
     fn writer(&self) -> Option<String> {
-        let member = self.data_dir.join(MEMBER);
-        let wal_dir = self.wal_dir.clone().unwrap_or_else(|| member.join("wal"));
-        name_in(&member, writer_id(&wal_dir)?)
+        name_in(&self.data_dir.join(MEMBER), self.writer_id()?)
+    }
+
+    fn writer_id(&self) -> Option<u64> {
+        writer_id(&self.wal_dir.clone().unwrap_or_else(|| self.data_dir.join(MEMBER).join("wal")))
+    }
+
+    /// Refuses to put a copy into the directory of another etcd, which would start on the copy's data.
+    /// An earlier rehearsal may have no mark, so without `is_asked_for` only the `original` members count.
+    pub(super) fn check_room_for_copy(
+        &self,
+        is_asked_for: bool,
+        original: &[crate::snapshot::SnapshotMember],
+    ) -> Result<(), RestoreRefusal> {
+        let is_marked = self.data_dir.join(MEMBER).join(COPY_MARK).exists();
+        let is_of_original = original.iter().any(|it| Some(it.id) == self.writer_id());
+        if self.database().exists() && !is_marked && (is_asked_for || is_of_original) {
+            return Err(RestoreRefusal::CopyOverOriginal { data_dir: self.data_dir.clone() });
+        }
+        Ok(())
     }
 
     /// Refuses a directory that is one level off, because etcd would go on with its old data.

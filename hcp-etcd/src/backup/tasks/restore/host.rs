@@ -76,6 +76,7 @@ impl HostRestore {
         request.is_copy |= host.run.as_ref().is_some_and(|run| run.ends_with(COPY_RUN));
         host.members.sort();
         host.check_level()?;
+        let asks_for_copy = request.is_copy;
         let options = host.clone();
         let own = store.blocking(move || Ok(options.own_restore())).await?;
         let held_of = |run: &Run| {
@@ -132,6 +133,9 @@ impl HostRestore {
             |name: &MemberName| !is_restored && (!is_joining || *name == host.member);
         if let Some(member) = first_running(&run, must_be_stopped).await {
             return Err(still_running(store, &request, &source, &host.member, member).await);
+        }
+        if request.is_copy {
+            host.check_room_for_copy(asks_for_copy, &source.snapshot.members)?;
         }
         let (new, own) = (run.clone(), host.member.clone());
         warnings.extend(store.blocking(move || Ok(missing_address(&new, &own))).await?);
@@ -328,7 +332,10 @@ async fn still_running(
     own: &MemberName,
     member: MemberName,
 ) -> BackupError {
-    let old = if request.is_copy { Vec::new() } else { source.snapshot.members.clone() };
+    if request.is_copy {
+        return RestoreRefusal::CopyAddressInUse { member }.into();
+    }
+    let old = source.snapshot.members.clone();
     let own = own.clone();
     match store.blocking(move || Ok(serving_majority(&old, &own))).await {
         Ok(serving) => RestoreRefusal::Running { member, serving }.into(),
