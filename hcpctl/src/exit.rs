@@ -12,7 +12,7 @@ use hcp::etcd::kube::SetRestoreError;
 use hcp::etcd::recovery::ReplacementError;
 use hcp::runbooks::{RunbookError, Stopped};
 
-use crate::hints::{backup_error, of_plain_restore, with_hints};
+use crate::hints::{backup_error, data_loss, of_plain_restore, with_hints};
 use crate::invocation::CLUSTER;
 use crate::output::note;
 
@@ -86,7 +86,10 @@ pub(crate) fn causes(error: &(dyn std::error::Error + 'static)) -> Vec<String> {
 /// command line has only selected by its labels.
 pub(crate) fn report(error: &Error, selected: Option<&str>) -> Exit {
     let text = format!("error: {}", causes(&**error).join("\n  because "));
-    let mut text = with_hints(text, &NextAction::of_error(&**error));
+    let mut actions = NextAction::of_error(&**error);
+    // A loss has hints with the exact moment.
+    actions.retain(|action| *action != NextAction::NameMoment || data_loss(error).is_none());
+    let mut text = with_hints(text, &actions);
     let refusal = of_plain_restore(error);
     text.extend(
         refusal.iter().flat_map(|hints| hints.iter()).flat_map(|hint| ["\n  hint: ", hint]),

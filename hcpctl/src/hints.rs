@@ -8,6 +8,7 @@ use hcp::etcd::backup::{BackupError, Loss, RestoreRefusal};
 use hcp::etcd::kube::SetRestoreError;
 use hcp::etcd::recovery::ReplacementError;
 use hcp::etcd::snapshot::RestoreError;
+use hcp::runbooks::{RunbookError, Stopped};
 
 use crate::etcd::replace::{hints_for, replace_command};
 use crate::invocation;
@@ -54,10 +55,24 @@ pub(crate) fn backup_error(error: &anyhow::Error) -> Option<&BackupError> {
     }
 }
 
+/// Returns the loss that has stopped any command, also the restore of a hosted cluster.
+pub(crate) fn data_loss(error: &anyhow::Error) -> Option<&Loss> {
+    let of_runbook = match error.downcast_ref() {
+        Some(Stopped { error: RunbookError::Backup(inner), .. }) => Some(inner),
+        _ => None,
+    };
+    match of_runbook.or_else(|| backup_error(error))? {
+        BackupError::DataLost(loss) => Some(loss),
+        _ => None,
+    }
+}
+
 /// Returns the flags that answer a refusal of `hcp-etcd`, or `None` for any other error.
 pub(crate) fn of_plain_restore(error: &anyhow::Error) -> Option<Vec<String>> {
     if let Some(error) = error.downcast_ref() {
         return Some(of_replacement(error));
+    } else if let Some(loss) = data_loss(error) {
+        return Some(of_loss(loss));
     }
     match error.downcast_ref() {
         Some(SetRestoreError::CannotStart { .. }) => return Some(Vec::new()),
@@ -67,7 +82,6 @@ pub(crate) fn of_plain_restore(error: &anyhow::Error) -> Option<Vec<String>> {
         _ => {}
     }
     let hint = match backup_error(error)? {
-        BackupError::DataLost(loss) => return Some(of_loss(loss)),
         BackupError::Restore(RestoreError::Minority { .. }) => {
             "if the other members can never start again, add --others-are-gone"
         }

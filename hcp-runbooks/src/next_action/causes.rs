@@ -104,6 +104,7 @@ fn of_backup_error(error: Cause<'_>) -> Option<Vec<NextAction>> {
             NextAction::CorrectImportTime
         }
         BackupError::NotRecorded { last_good: Some(_), .. } => NextAction::NameMoment,
+        BackupError::DataLost(loss) if loss.is_recorded => NextAction::NameMoment,
         BackupError::NewestInDoubt(_) | BackupError::DataLost(_) => NextAction::NameBackup,
         other if other.needs_recipients() => NextAction::GiveRecipients,
         other if other.needs_signing_key() => NextAction::GiveSigningKey,

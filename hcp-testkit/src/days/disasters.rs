@@ -159,7 +159,16 @@ impl<W: World> Play<'_, W> {
             self.install()?;
         }
         // A mass deletion stays open until a backup has the keys again.
-        if keeps_deletion { self.back_up() } else { Ok(()) }
+        if !keeps_deletion {
+            return Ok(());
+        }
+        let ledger = &self.judge.ledger;
+        let counts = ledger.line(ledger.head()).map(|state| ledger[state].contents.data.len());
+        let most_keys = counts.max().unwrap_or(0);
+        while 2 * self.application_keys().len() < most_keys {
+            self.put(self.new_key())?;
+        }
+        self.back_up()
     }
 
     fn restore(&mut self, mut flags: Restore) -> Played {
