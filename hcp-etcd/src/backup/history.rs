@@ -6,7 +6,7 @@
 //! | --- | --- |
 //! | Does this database continue that state: yes, no, or unknown? | `survey` |
 //! | On which branch is a new backup, and a stored backup? | `placement`, `links` |
-//! | Is this backup of the original, or of a copy that runs beside it? | `copies` |
+//! | Is this backup of the original, or of a copy that runs beside it? | `copies`, `false_losses` |
 //! | What do `latest` and `last-good` mean? | `restore_point` |
 //! | Has this member or import newer data? | `survivor` |
 //! | Are the data back that only a monitor has missed? | `rollback` |
@@ -17,6 +17,7 @@ pub(super) mod census;
 mod copies;
 mod deletions;
 mod expiry;
+mod false_losses;
 mod keyspace;
 mod links;
 pub(super) mod overview;

@@ -123,7 +123,7 @@ pub enum RestoreRefusal {
         /// The client URLs of the members that run, if they are a majority, and the member on this host is stopped.
         serving: Vec<String>,
     },
-    /// The data directory of a copy has the data of an etcd that is no copy.
+    /// A copy would replace data that may belong to a member of the production.
     #[error("{} has the data of an etcd that is no copy, perhaps of the production; give the copy an empty directory, or move these data away", data_dir.display())]
     #[non_exhaustive]
     CopyOverOriginal {

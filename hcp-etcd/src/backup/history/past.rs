@@ -42,7 +42,7 @@ pub(in crate::backup) struct Tip {
     pub(in crate::backup) marks: Vec<Mark>,
 }
 
-/// The etcd of which a backup is being taken.
+/// The cluster that is being backed up.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::backup) struct EtcdIdentity {
     pub(in crate::backup) cluster_id: ClusterId,

@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde::{Deserialize, Serialize};
 
-use super::copies::evidence_of_pairs;
+use super::false_losses::evidence_of_pairs;
 use crate::backup::Backup;
 use crate::backup::formats::ancestry::{Cause, Continuity};
 

@@ -4,6 +4,7 @@ mod data_dir;
 #[cfg(feature = "kube")]
 pub mod data_path;
 mod host;
+mod host_checks;
 mod host_place;
 mod host_result;
 mod host_run;

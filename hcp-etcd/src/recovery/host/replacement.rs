@@ -177,7 +177,7 @@ impl HostReplacement {
                     if is_outdated && searched_at.elapsed() > SEARCH_INTERVAL {
                         pause.cancel();
                     }
-                    // That plan is about an address which the next search replaces.
+                    // The plan complains of the outdated client URL, so the caller must not see it.
                     if is_outdated {
                         return;
                     }
