@@ -197,6 +197,20 @@ pub async fn restore_one_host(store: BackupStore) -> Result {
     Ok(())
 }
 
+pub async fn replace_one_member() -> Result {
+    use hcp::etcd::recovery::{HostMember, HostReplacement};
+    use hcp::etcd::{Client, ClientOptions};
+
+    let client = Client::discover(["10.0.0.10:2379"], ClientOptions::default()).await?;
+    let member = HostMember::new("etcd-2".parse()?, "/var/lib/etcd", async |settings| {
+        println!("{settings}"); // or start etcd yourself, with settings.flags()
+        Ok(())
+    });
+    let plan = HostReplacement::plan(&client, member, "/var/lib/hcp").await?;
+    println!("{}", plan.run(&CancellationToken::new(), |_| ()).await?);
+    Ok(())
+}
+
 pub async fn open_store(client: hcp::etcd::Client) -> Result<hcp::etcd::backup::Backup> {
     use hcp::etcd::backup::StoreConfig;
 
