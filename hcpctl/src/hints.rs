@@ -180,6 +180,10 @@ fn of_refusal(refusal: &RestoreRefusal) -> Vec<String> {
                 format!("if the copy is the production, run `{}`", accept_branch(copy)),
             ];
         }
+        RestoreRefusal::BranchUnknown { .. } => {
+            "with a backup of the production, run `hcpctl backup accept <CLUSTER> --backup <ID>`"
+                .to_owned()
+        }
         RestoreRefusal::IntactSnapshot { .. } => {
             return vec![
                 "to keep its data, decrypt it with age if needed, and run `hcpctl backup import <CLUSTER> <FILE> --time <TIME>`".to_owned(),

@@ -165,6 +165,25 @@ async fn an_accepted_copy_wins_over_an_original_that_was_restored_meanwhile() {
     assert!(spare.run("backup drill main", 0).contains("etcd has 20 keys"));
 }
 
+#[test]
+fn a_damaged_record_changes_no_default_in_silence() {
+    let hosts = Hosts::new();
+    let frozen =
+        concat!(env!("CARGO_MANIFEST_DIR"), "/../hcp-etcd/tests/data/released/store-copied");
+    ends(Command::new("cp").args(["-r", frozen]).arg(hosts.path("store")), 0);
+    let healthy = hosts.run("backup list main", 0);
+    let accepted = printed(&healthy, "chooses the backup ");
+    fs::write(hosts.path("store/main/000001.m1.place"), "{").unwrap();
+    assert!(hosts.run("backup list main", 0).contains("branch 2, restored from"));
+
+    fs::write(hosts.path("store/main/last.branch"), "{").unwrap();
+    let plan = "etcd restore main --copy --member m0 --data-dir m0 --owner 0:0 --initial-cluster";
+    let plan = format!("{plan} m0={} --dry-run", hosts.peer_url(0));
+    let refusal = hosts.run(&plan, 1);
+    hosts.run(&printed_run(&refusal, "of the production, ").replace("<ID>", accepted), 0);
+    assert!(hosts.run(&plan, 0).contains("2 keys"));
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_copy_takes_neither_the_address_nor_the_directory_of_the_original() {
     let mut host = Host::with_keys(2).await;

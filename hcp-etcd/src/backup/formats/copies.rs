@@ -34,6 +34,9 @@ pub(in crate::backup) struct ChosenClusters {
     /// The starts of the restores that have gone to other addresses while the last chosen cluster ran.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(in crate::backup) restores_of_rivals: Vec<Timestamp>,
+    /// The path of the record, if it exists and cannot be read.
+    #[serde(skip)]
+    pub(in crate::backup) unreadable: Option<String>,
 }
 
 /// The reason why a backup counts as that of a copy.

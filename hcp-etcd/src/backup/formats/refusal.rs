@@ -155,6 +155,13 @@ pub enum RestoreRefusal {
         /// The time of that backup.
         copy_time: Timestamp,
     },
+    /// The record of the accepted branch is damaged, has no trusted signature, or has a newer format.
+    #[error("{} says which of two etcd clusters is the production, but cannot be read; accept the branch of the production again, or name a backup", record.escape_debug())]
+    #[non_exhaustive]
+    BranchUnknown {
+        /// The path of the record in the store.
+        record: String,
+    },
     /// The snapshot of a flawed entry may have the newest data that exist.
     #[error("the snapshot {} may be intact, so nothing was deleted; import that file first, or delete it on purpose", snapshot.escape_debug())]
     #[non_exhaustive]

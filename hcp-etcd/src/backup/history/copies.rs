@@ -200,6 +200,9 @@ impl BackupCatalog {
 
     /// Refuses a default if the copy may be the production by now.
     pub(super) fn check_copies(&self) -> Result<(), RestoreRefusal> {
+        if let Some(record) = self.chosen.unreadable.clone() {
+            return Err(RestoreRefusal::BranchUnknown { record });
+        }
         let Some((original, end)) = self.last_stored() else { return Ok(()) };
         for CopyEnd { backup, reason } in self.copies() {
             let is_in_doubt = match reason {

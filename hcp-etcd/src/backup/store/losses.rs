@@ -41,13 +41,17 @@ impl BackupStore {
         self.put_record(&branch_path(cluster), &chosen).await
     }
 
-    /// A record that cannot be read chooses nothing.
+    /// A record that cannot be read chooses nothing, and the result names that record.
     pub(super) async fn chosen_clusters(
         &self,
         cluster: &str,
         files: &[ObjectMeta],
     ) -> ChosenClusters {
-        self.decision(&branch_path(cluster), files).await.unwrap_or_default()
+        let path = branch_path(cluster);
+        self.decision(&path, files).await.unwrap_or_else(|| ChosenClusters {
+            unreadable: entry_of(&path, files).map(|_| path.to_string()),
+            ..ChosenClusters::default()
+        })
     }
 
     /// Returns the last acceptance. One that cannot be read accepts nothing.

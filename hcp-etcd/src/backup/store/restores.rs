@@ -74,7 +74,12 @@ impl BackupStore {
             }
             let path = place_path(cluster, number, member);
             if entry_of(&path, files).is_some() {
-                places.extend(self.record::<DataPlace>(&path, files).await?);
+                // The restore counts without its places, as one of version 0.1.4 does.
+                match self.record::<DataPlace>(&path, files).await {
+                    Ok(place) => places.extend(place),
+                    Err(error) if error.is_retryable() => return Err(error),
+                    Err(error) => ignore(&error),
+                }
             }
         }
         Ok(Some(SharedRun::new(run, done, places)))
