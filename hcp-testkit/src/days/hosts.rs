@@ -8,8 +8,9 @@ use super::{
     LEASED_KEYS, Mode, Pause, Replace, Restore, SPARE_HOST, World,
 };
 
-/// The number of periods in which the other members must notice that a member is gone.
-const STATUS_ATTEMPTS: usize = 8;
+/// The number of periods in which the other members must notice that a member is gone. etcd can
+/// report a stopped peer as active for 15 seconds, and the status then says `not checked`.
+const STATUS_ATTEMPTS: usize = 60;
 /// A key that only the copy has.
 const KEY_OF_COPY: usize = 80_000;
 
@@ -20,7 +21,11 @@ pub(super) enum SpareHost {
     /// The product has restored a copy.
     Restored,
     /// `etcdutl` has restored a copy, which has no mark.
-    RestoredByHand,
+    RestoredByHand {
+        /// `true` if an earlier copy with the same cluster id has a backup. If that backup has a
+        /// higher revision, this copy has really lost those data.
+        is_repeated: bool,
+    },
 }
 
 impl<W: World> Play<'_, W> {
@@ -99,7 +104,7 @@ impl<W: World> Play<'_, W> {
         self.back_up_late_volumes()?;
         self.world.copy(CopyAction::Stop)?;
         // A copy replaces only the data of a marked copy.
-        let has_unmarked_data = self.spare == SpareHost::RestoredByHand;
+        let has_unmarked_data = matches!(self.spare, SpareHost::RestoredByHand { .. });
         self.spare = SpareHost::Idle;
         if self.dice.percent(20) {
             return self.restore_copy_by_hand();
@@ -135,14 +140,16 @@ impl<W: World> Play<'_, W> {
         self.back_up()?;
         let (backup, _) = self.own_backups().pop().ok_or_else(lacks_backup)?;
         self.world.restore_by_hand(&[SPARE_HOST], &backup)?;
-        self.spare = SpareHost::RestoredByHand;
+        let is_repeated = self.judge.has_backup_of_unmarked_copy;
+        self.spare = SpareHost::RestoredByHand { is_repeated };
         Ok(self.world.copy(CopyAction::Start)?)
     }
 
     pub(super) fn back_up_copy(&mut self) -> Played {
         self.back_up_late_volumes()?;
         // A copy without a mark looks like a move, until the original is backed up again.
-        let is_unmarked = self.spare == SpareHost::RestoredByHand;
+        let is_unmarked = matches!(self.spare, SpareHost::RestoredByHand { .. });
+        let may_have_lost = self.spare == SpareHost::RestoredByHand { is_repeated: true };
         if is_unmarked {
             self.back_up()?;
         }
@@ -151,7 +158,7 @@ impl<W: World> Play<'_, W> {
         let taken = self.run(&Command::TakeCopy)?;
         if !taken.is_success {
             self.judge.report(FaultKind::NoProtection, taken.text);
-        } else if taken.text.contains("has lost data") {
+        } else if taken.text.contains("has lost data") && !may_have_lost {
             self.judge.report(FaultKind::FalseAlarm, taken.text);
         }
         if is_unmarked && !self.judge.has_backup_of_unmarked_copy {

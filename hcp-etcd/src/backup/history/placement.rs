@@ -140,7 +140,10 @@ impl Past {
             let is_higher =
                 raise > known && (raise > self.previous.loss().revision || continuity.is_yes());
             // Our own restores exceed all known revisions, but `etcdutl` adds a number to its snapshot.
-            is_higher || self.is_first_of_cluster && raise < FIRST_REVISION_BY_TIME
+            // A volume of an earlier restore would come back at the same addresses.
+            let is_foreign =
+                raise < FIRST_REVISION_BY_TIME || new.is_elsewhere_than(previous.members());
+            is_higher || self.is_first_of_cluster && is_foreign
         });
         let has_raised_numbers = new.is_restored_since(previous) && new.is_restored_since(good);
         let recorded = self.restore.as_ref().or_else(|| Some(&self.restored.as_ref()?.0));
