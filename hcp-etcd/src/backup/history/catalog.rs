@@ -247,18 +247,21 @@ impl BackupCatalog {
         self.backups.iter().find(|backup| backup.id() == id)
     }
 
-    /// Returns the newest backup if it has writes that follow the end of this recording. A recorder
-    /// may go on at that end only if etcd still has these writes.
-    pub(in crate::backup) fn backup_beyond(
+    /// Returns the last backup of each branch, if it has writes that follow the end of this recording.
+    /// A recorder may go on at that end only if etcd still has these writes.
+    pub(in crate::backup) fn backups_beyond(
         &self,
         recorded_range: &RecordedRange<'_>,
-    ) -> Option<&Backup> {
-        self.taken().next().filter(|newest| {
-            newest.revision > recorded_range.span.last_revision
-                && newest.time >= recorded_range.base.time
-                && !self.is_misdated(newest)
-                && ChainId::of(newest).owner == recorded_range.chain.id.owner
-        })
+    ) -> Vec<&Backup> {
+        let mut backups: Vec<_> = self.taken().collect();
+        backups.dedup_by(|older, newer| older.fork() == newer.fork());
+        backups.retain(|backup| {
+            backup.revision > recorded_range.span.last_revision
+                && backup.time >= recorded_range.base.time
+                && !self.is_misdated(backup)
+                && ChainId::of(backup).owner == recorded_range.chain.id.owner
+        });
+        backups
     }
 
     /// Returns the last file of the recording that continues a backup.

@@ -100,8 +100,8 @@ impl Session {
         let own = recorded_ranges.iter().find(|it| it.base.cluster_id.get() == etcd.cluster_id)?;
         let is_enclosing = recorded_ranges.iter().any(|other| other.span.from > own.span.until);
         let needs_return = store.has_open_loss() && own.base.open_loss().is_none();
-        let beyond = catalog.backup_beyond(own).map(|backup| store.open(backup).database);
-        if is_enclosing || needs_return || beyond.is_some_and(|it| !etcd.has_hash_of(&it)) {
+        let is_lost = |backup: &Backup| !etcd.has_hash_of(&store.open(backup).database);
+        if is_enclosing || needs_return || catalog.backups_beyond(own).into_iter().any(is_lost) {
             return None;
         }
         let (end, marks) = store.segment(&own.chain.id, *own.files.last()?).marks.split_last()?;

@@ -33,8 +33,8 @@ pub(super) struct Start {
     /// The marks after which a watch may begin, the oldest first.
     marks: Vec<Mark>,
     hash: Option<HashKv>,
-    /// The hash of a backup with later revisions than the cursor.
-    later_hash: Option<HashKv>,
+    /// The hashes of backups with later revisions than the cursor.
+    later_hashes: Vec<HashKv>,
     /// `true` if nothing but that hash ties the cursor to etcd.
     pub(super) needs_hash: bool,
 }
@@ -65,7 +65,7 @@ impl Start {
             cursor,
             marks: vec![mark],
             hash: base.source().hash,
-            later_hash: None,
+            later_hashes: Vec::new(),
             needs_hash: false,
         }
     }
@@ -74,7 +74,7 @@ impl Start {
     pub(super) fn at_end(
         recorded_range: &RecordedRange<'_>,
         last: Header,
-        beyond: Option<&Backup>,
+        beyond: &[&Backup],
     ) -> Option<Self> {
         let lineage = last.lineage?;
         let (mut marks, hash) = (lineage.marks, last.witness.or(lineage.seam.hash));
@@ -86,8 +86,8 @@ impl Start {
             proved: last.until.max(recorded_range.span.until),
             born: recorded_range.base.born,
         };
-        let later_hash = beyond.and_then(|backup| backup.source().hash);
-        Some(Self { cursor, marks, hash, later_hash, needs_hash: false })
+        let later_hashes = beyond.iter().filter_map(|backup| backup.source().hash).collect();
+        Some(Self { cursor, marks, hash, later_hashes, needs_hash: false })
     }
 
     /// Reads as many of the last stored revisions again as etcd has, and compares them.
@@ -159,10 +159,11 @@ impl Start {
             _ => {}
         }
         // A disk can go back to a state between the end of the recording and a later backup.
-        if let Some(later) = self.later_hash
-            && !matches!(etcd.hash_at(live, later.revision).await?, Hashed::Hash(present) if present == later)
-        {
-            return Err(End::Broken(Gap::Unproved));
+        for later in &self.later_hashes {
+            let present = etcd.hash_at(live, later.revision).await?;
+            if !matches!(present, Hashed::Hash(present) if present == *later) {
+                return Err(End::Broken(Gap::Unproved));
+            }
         }
         Ok(Seam { revision, hash: Some(hash) })
     }

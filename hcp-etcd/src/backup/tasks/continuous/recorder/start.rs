@@ -102,13 +102,13 @@ impl Recorder {
         let Some((own, file)) = own.and_then(|own| Some((own, own.files.last()?))) else {
             return Ok(None);
         };
-        let beyond = catalog.backup_beyond(own);
-        if beyond.is_some_and(|backup| backup.revision > live.position.revision) {
+        let beyond = catalog.backups_beyond(own);
+        if beyond.iter().any(|backup| backup.revision > live.position.revision) {
             return Ok(None);
         }
         match self.store.last_header(&own.folder(), file).await {
             Ok(last) => {
-                Ok(Start::at_end(own, last, beyond).filter(|start| self.may_begin(start, live)))
+                Ok(Start::at_end(own, last, &beyond).filter(|start| self.may_begin(start, live)))
             }
             Err(error @ BackupError::Store { .. }) => Err(error),
             Err(error) => {
