@@ -57,6 +57,8 @@ struct Comparison {
     unchanged: Option<usize>,
     /// The database has a row with the last revision of the reference.
     has_last_revision: bool,
+    /// That revision has written a value. A deletion has only its key, so two histories can share it.
+    ends_with_value: bool,
 }
 
 impl Reference {
@@ -82,6 +84,7 @@ impl Survey {
             by_sample: None,
             unchanged: None,
             has_last_revision: false,
+            ends_with_value: false,
             reference,
         };
         Self {
@@ -109,7 +112,10 @@ impl Survey {
         }
         self.last_write = row.revision;
         self.keyspace.apply(row);
-        for Comparison { reference, checksums, has_last_revision, .. } in &mut self.comparisons {
+        for Comparison { reference, checksums, has_last_revision, ends_with_value, .. } in
+            &mut self.comparisons
+        {
+            *ends_with_value |= row.revision == reference.revision && !row.is_deletion;
             *has_last_revision |= row.revision == reference.revision;
             let mut pairs = reference.marks.windows(2);
             if let Some(index) =
@@ -160,15 +166,22 @@ impl Comparison {
         let pairs = || marks.windows(2).zip(&self.checksums);
         let differs = pairs().any(|(pair, sum)| pair[0].0 >= compacted && pair[1].1 != *sum);
         let has_recorded_end = pairs().next_back().is_some_and(|(pair, sum)| pair[1].1 == *sum);
+        let has_earlier_rows = marks.first().is_some_and(|first| first.0 >= compacted);
         let ends_with_sample =
             sample.as_ref().is_some_and(|sample| sample.revision >= self.reference.revision);
         match self.by_sample.unwrap_or(Continuity::Unknown) {
             _ if differs || revision < self.reference.revision => Continuity::No,
-            Continuity::Yes(_) if has_recorded_end => Continuity::Yes(Evidence::Exact),
+            Continuity::Yes(_)
+                if has_recorded_end && (self.ends_with_value || has_earlier_rows) =>
+            {
+                Continuity::Yes(Evidence::Exact)
+            }
+            Continuity::Yes(_) | Continuity::Unknown if has_recorded_end => {
+                Continuity::Yes(Evidence::Sampled)
+            }
             // Either etcd has another write there, or a compaction has left only a part of a transaction.
             Continuity::Yes(_) if self.has_last_revision && marks.len() > 1 => Continuity::Unknown,
             Continuity::Yes(_) if !ends_with_sample => Continuity::Yes(Evidence::Sampled),
-            Continuity::Unknown if has_recorded_end => Continuity::Yes(Evidence::Sampled),
             by_sample => by_sample,
         }
     }
