@@ -8,10 +8,13 @@
 //! | On which branch is a new backup, and a stored backup? | `placement`, `links` |
 //! | Is this backup of the original, or of a copy that runs beside it? | `copies`, `false_losses` |
 //! | What do `latest` and `last-good` mean? | `restore_point` |
+//! | Which backup does a hosted cluster get by default? | `backup_history` |
 //! | Has this member or import newer data? | `survivor` |
 //! | Are the data back that only a monitor has missed? | `rollback` |
 //! | What may be deleted? | `retention`, `expiry` |
 
+#[cfg(feature = "kube")]
+pub(super) mod backup_history;
 pub(super) mod catalog;
 pub(super) mod census;
 mod copies;

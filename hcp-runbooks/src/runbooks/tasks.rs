@@ -9,5 +9,4 @@ pub(super) mod recover;
 pub(super) mod restore;
 pub(super) mod safe_remedy;
 pub(super) mod salvage;
-mod unused_recording;
 pub(super) mod whole_backup;

@@ -10,6 +10,7 @@ use object_store::ObjectMeta;
 use object_store::path::Path;
 use tracing::warn;
 
+use crate::backup::formats::copies::ChosenClusters;
 use crate::backup::formats::loss::Acceptance;
 use crate::backup::formats::manifest::{StoredFile, directory, id_of, is_snapshot, stem_of};
 use crate::backup::history::catalog::BackupCatalog;
@@ -34,7 +35,7 @@ pub(in crate::backup) struct Found {
     /// The manifests that cannot be used, or whose snapshot is missing or incomplete.
     unusable: Vec<Path>,
     pub(super) flawed: Vec<Flawed>,
-    /// The errors of the manifests that cannot be read.
+    /// The errors of the manifests that cannot be read, and a passing error for the accepted branch.
     errors: Vec<BackupError>,
     unread: usize,
 }
@@ -239,7 +240,10 @@ impl BackupStore {
         });
         let acceptance = self.acceptance(cluster, &files).await;
         let steps = self.clock_steps(&files).await;
-        let chosen = self.chosen_clusters(cluster, &files).await;
+        let chosen = self.chosen_clusters(cluster, &files).await.unwrap_or_else(|error| {
+            errors.push(error);
+            ChosenClusters::default()
+        });
         BackupCatalog { steps, acceptance, chosen, ..BackupCatalog::default() }
             .mark(&mut backups, |backup| backup.is_from_future(now));
         flawed.extend(lost_manifest(cluster, &files, now));

@@ -41,17 +41,22 @@ impl BackupStore {
         self.put_record(&branch_path(cluster), &chosen).await
     }
 
-    /// A record that cannot be read chooses nothing, and the result names that record.
+    /// A damaged record chooses nothing, and the result names that record. Fails if another attempt
+    /// may read the record.
     pub(super) async fn chosen_clusters(
         &self,
         cluster: &str,
         files: &[ObjectMeta],
-    ) -> ChosenClusters {
+    ) -> Result<ChosenClusters, BackupError> {
         let path = branch_path(cluster);
-        self.decision(&path, files).await.unwrap_or_else(|| ChosenClusters {
-            unreadable: entry_of(&path, files).map(|_| path.to_string()),
-            ..ChosenClusters::default()
-        })
+        match self.decision(&path, files).await {
+            Ok(chosen) => Ok(chosen.unwrap_or_default()),
+            Err(error) if error.is_retryable() => Err(error),
+            Err(_) => {
+                let unreadable = Some(path.to_string());
+                Ok(ChosenClusters { unreadable, ..ChosenClusters::default() })
+            }
+        }
     }
 
     /// Returns the last acceptance. One that cannot be read accepts nothing.
@@ -60,16 +65,19 @@ impl BackupStore {
         cluster: &str,
         files: &[ObjectMeta],
     ) -> Option<Acceptance> {
-        self.decision(&acceptance_path(cluster), files).await
+        self.decision(&acceptance_path(cluster), files).await.ok()?
     }
 
-    async fn decision<T: DeserializeOwned>(&self, path: &Path, files: &[ObjectMeta]) -> Option<T> {
-        entry_of(path, files)?;
+    async fn decision<T: DeserializeOwned>(
+        &self,
+        path: &Path,
+        files: &[ObjectMeta],
+    ) -> Result<Option<T>, BackupError> {
+        if entry_of(path, files).is_none() {
+            return Ok(None);
+        }
         let read = self.record(path, files).await;
-        read.inspect_err(
-            |error| warn!(%error, "this record of a person's decision is unusable, and is ignored"),
-        )
-        .ok()?
+        read.inspect_err(|error| warn!(%error, "this record of a person's decision is unusable"))
     }
 
     /// Returns the readable records of clock steps. Without them, a step back looks like a loss.

@@ -135,6 +135,18 @@ impl BackupStore {
         found.into_listing().map(|_| catalog)
     }
 
+    #[cfg(feature = "kube")]
+    pub(in crate::backup) async fn catalog_without_backups(
+        &self,
+        cluster: &str,
+    ) -> Result<BackupCatalog, BackupError> {
+        let mut catalog = self.permitted_chains(cluster).await?;
+        let files = self.files(cluster).await?;
+        self.add_records(cluster, &mut catalog, &files).await?;
+        catalog.acceptance = self.acceptance(cluster, &files).await;
+        Ok(catalog)
+    }
+
     /// Adds the backups and the records to the result of [`chains`](Self::chains).
     pub(super) async fn catalog_of(
         &self,
@@ -169,7 +181,7 @@ impl BackupStore {
         files: &[ObjectMeta],
     ) -> Result<(), BackupError> {
         catalog.restores = Box::pin(self.finished_restores(cluster, files)).await?;
-        catalog.chosen = self.chosen_clusters(cluster, files).await;
+        catalog.chosen = self.chosen_clusters(cluster, files).await?;
         let path = LastProof::path(cluster);
         if entry_of(&path, files).is_some() {
             match self.record(&path, files).await {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use futures_util::future::{try_join, try_join_all};
 use hcp_core::{OPERATOR_NAMESPACE, Operator, SUPPORTED_VERSIONS};
+use hcp_etcd::internal::data_path::history_records;
 use hcp_etcd::recovery::Depth;
 use hcp_etcd::snapshot::Sha256Digest;
 use k8s_openapi::api::core::v1::{ConfigMap, Pod, Secret};
@@ -162,6 +163,9 @@ pub(crate) async fn read(
             let listing = read!(connection.shared.store.listing(cluster));
             view.backups = listing.clone().map(|listing| listing.backups);
             view.flawed_backups = listing.map(|listing| listing.flawed);
+        }
+        Part::HistoryRecords => {
+            view.history_records = read!(history_records(&connection.shared.store, cluster));
         }
         Part::Key(name) => view.keys.push((name.clone(), read!(key(connection, &name)))),
         Part::WriteAfter(revision) => {

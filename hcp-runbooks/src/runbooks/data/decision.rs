@@ -10,6 +10,7 @@ use std::sync::Arc;
 use hcp_core::Operator;
 use hcp_core::jiff::Timestamp;
 use hcp_etcd::backup::{Backup, Flawed};
+use hcp_etcd::internal::data_path::HistoryRecords;
 use hcp_etcd::internal::denial::Denial;
 use hcp_etcd::internal::references::MissingReference;
 use hcp_etcd::snapshot::Sha256Digest;
@@ -246,6 +247,8 @@ parts! {
     Backups backups: Vec<Backup>,
     /// The manifests in the store that this version cannot read.
     FlawedBackups flawed_backups: Vec<Flawed>,
+    /// The recordings and the earlier restores in the store.
+    HistoryRecords history_records: HistoryRecords,
 }
 
 /// All that one attempt at a step has read and done.

@@ -1,6 +1,7 @@
 //! Compares the members of etcd with a backup.
 
 use hcp_etcd::backup::Backup;
+use hcp_etcd::internal::data_path::BackupScope;
 
 use super::{backups, placement};
 use crate::runbooks::data::decision::{Decision, SideReader};
@@ -10,19 +11,15 @@ use crate::runbooks::data::view::survivors::{MemberData, Survivors};
 /// Returns the data that can be seen without a pod on the volumes, and the newest good backup.
 pub(crate) fn find(reader: SideReader<'_>) -> Decision<Survivors> {
     let id = reader.cluster()?.and_then(|cluster| cluster.openshift_id.as_deref());
-    // The backup of an etcd that has lost its data has no id.
-    let mut good =
-        reader.backups()?.iter().filter(|it| it.open_loss().is_none() && !it.is_of_copy());
-    let backup = good.find(|backup| id.is_none() || backup.openshift_id.as_deref() == id);
-    compared_with(reader, backup)
+    let scope = BackupScope { openshift_id: id, needs_attachment: false };
+    compared_with(reader, backups::history(reader)?.good_backup(scope))
 }
 
 pub(crate) fn compared_with(
     reader: SideReader<'_>,
     backup: Option<&Backup>,
 ) -> Decision<Survivors> {
-    let flawed = backups::in_doubt(reader, backup)?.into_iter().cloned().collect();
-    Ok(Survivors::read(reader.etcd()?, backup, reader.backups()?, flawed))
+    Ok(Survivors::read(reader.etcd()?, backup, &backups::history(reader)?))
 }
 
 /// Marks the members whose volumes no pod could mount, so that nobody waits for their readers.

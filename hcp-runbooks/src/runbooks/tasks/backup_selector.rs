@@ -4,16 +4,15 @@
 //! enough. The journal keeps the recipe, from which a later process gets the same file.
 
 use hcp_core::jiff::Timestamp;
-use hcp_etcd::backup::{Backup, BackupError, BackupStore, Chosen, DataChoice, Moment};
-use hcp_etcd::internal::data_path::{FinishedRestore, highest_revision, recipe_of};
-use hcp_etcd::snapshot::raised_revision;
+use hcp_etcd::backup::{Backup, BackupError, Chosen, DataChoice, Moment};
+use hcp_etcd::internal::data_path::{FinishedRestore, recipe_of};
 
 use crate::runbooks::adapter::connection::Connections;
 use crate::runbooks::data::error::Fault;
-use crate::runbooks::data::fold::Fold;
+use crate::runbooks::data::fold::{DataOrigin, Fold};
 use crate::runbooks::data::location::Side;
 use crate::runbooks::data::reason::Refusal;
-use crate::runbooks::rules::notice::Notice;
+use crate::runbooks::rules::backups::DataRequest;
 
 pub(crate) enum BackupSelector {
     /// The backup of the unfinished run, or else the newest one.
@@ -27,47 +26,56 @@ impl BackupSelector {
         backup.map_or(Self::Default, |backup| Self::Backup(Box::new(backup.clone())))
     }
 
+    pub(super) const fn request(&self) -> DataRequest {
+        match self {
+            Self::Default => DataRequest::Default,
+            Self::Backup(_) => DataRequest::Backup,
+            Self::At(moment) => DataRequest::At(*moment),
+        }
+    }
+
     /// Returns the data that the caller names. A repeated moment names those of the `unfinished` run.
     pub(super) async fn resolve(
         self,
         connections: &mut Connections,
-        unfinished: Option<(&Backup, Option<&Fold>)>,
+        unfinished: Option<(&Backup, &DataOrigin)>,
     ) -> Result<SelectedData, Fault> {
-        let kept = unfinished.and_then(|(_, fold)| fold.cloned());
-        let unnamed = SelectedData { fold: kept.clone(), ..SelectedData::default() };
+        let kept = unfinished.map(|(_, origin)| origin.clone()).unwrap_or_default();
         let moment = match self {
-            Self::Default => return Ok(unnamed),
+            Self::Default => return Ok(SelectedData { named: None, origin: kept }),
             Self::Backup(backup) => {
-                return Ok(SelectedData { named: Some(*backup), ..SelectedData::default() });
+                return Ok(SelectedData { named: Some(*backup), origin: DataOrigin::default() });
             }
             Self::At(moment) => moment,
         };
         let at = moment.to_string();
         let earlier = unfinished.map(|(backup, _)| backup).filter(|backup| backup.folded.is_some());
-        // Without a recipe, the run has stored its fold.
-        let is_repeated = kept.as_ref().map_or(moment == Moment::Latest, |fold| fold.at == at);
-        if earlier.is_some() && is_repeated {
-            return Ok(unnamed);
+        let is_repeated = match kept.moment() {
+            Some(asked) => asked == at,
+            // The run has stored its fold.
+            None => earlier.is_some() && moment == Moment::Latest,
+        };
+        if is_repeated {
+            return Ok(SelectedData { named: None, origin: kept });
         }
         let chosen = choose(connections, moment).await?;
-        let fold = recipe_of(&chosen).map(|recipe| Fold { at, recipe });
-        if fold.is_some() && earlier.is_some_and(|it| it.revision == chosen.backup.revision) {
-            return Ok(unnamed);
-        }
+        let origin = match recipe_of(&chosen) {
+            Some(_) if earlier.is_some_and(|it| it.revision == chosen.backup.revision) => {
+                return Ok(SelectedData { named: None, origin: kept });
+            }
+            Some(recipe) => DataOrigin::Fold(Fold { at, recipe }),
+            None => DataOrigin::BackupAt(at),
+        };
         connections.store = chosen.store;
-        let notices = chosen.warnings.iter().map(|it| Notice::DataChoice(it.to_string())).collect();
-        Ok(SelectedData { named: Some(chosen.backup), fold, notices })
+        Ok(SelectedData { named: Some(chosen.backup), origin })
     }
 }
 
 /// The result of a [`BackupSelector`].
-#[derive(Default)]
 pub(super) struct SelectedData {
     /// `None` means the backup of the unfinished run, or else the newest backup.
     pub(super) named: Option<Backup>,
-    pub(super) fold: Option<Fold>,
-    /// The writes that the choice leaves out, and the facts that it cannot prove.
-    pub(super) notices: Vec<Notice>,
+    pub(super) origin: DataOrigin,
 }
 
 /// Asks the history, as each restore of etcd does.
@@ -80,29 +88,27 @@ async fn choose(connections: &Connections, moment: Moment) -> Result<Chosen, Bac
         && !chosen.backup.has_attachment()
         && chosen.backup.folded.is_none()
     {
-        let warnings = chosen.warnings;
         chosen = store.fold_locally(&cluster, moment).await?.into();
-        chosen.warnings = warnings;
     }
     Ok(chosen)
-}
-
-/// Returns a revision above all revisions in the store. A restore by hand may have passed the `planned` revision.
-pub(super) async fn revision_above_store(store: &BackupStore, cluster: &str, planned: u64) -> u64 {
-    let highest = highest_revision(store, cluster).await;
-    if highest < planned { planned } else { raised_revision(highest, Timestamp::UNIX_EPOCH) }
 }
 
 /// Describes a restore of this backup or fold for its record in the store.
 pub(super) fn finished_restore<'a>(
     backup: &'a Backup,
-    fold: Option<&'a Fold>,
+    origin: &'a DataOrigin,
     stopped: Timestamp,
     revision: u64,
 ) -> FinishedRestore<'a> {
-    let moment = fold.and_then(|fold| fold.at.parse().ok());
+    let moment = origin.moment().and_then(|moment| moment.parse().ok());
     let asked = moment.map_or_else(|| DataChoice::Backup(backup.id().to_owned()), DataChoice::At);
-    FinishedRestore { backup, recipe: fold.map(|fold| &fold.recipe), asked, stopped, revision }
+    FinishedRestore {
+        backup,
+        recipe: origin.fold().map(|fold| &fold.recipe),
+        asked,
+        stopped,
+        revision,
+    }
 }
 
 impl Fold {

@@ -9,10 +9,7 @@ use hcp_core::jiff::Timestamp;
 use serde::{Serialize, Serializer};
 use serde_json::json;
 
-use super::backup_selector::{
-    BackupSelector, SelectedData, finished_restore, revision_above_store, write_id,
-};
-use super::unused_recording::UnusedRecording;
+use super::backup_selector::{BackupSelector, SelectedData, finished_restore, write_id};
 use crate::runbooks::adapter::connection::Connections;
 use crate::runbooks::adapter::restore_record;
 use crate::runbooks::data::decision::{Decision, Views};
@@ -30,6 +27,7 @@ use crate::runbooks::procedures::recover::context::{DecisionContext, SilentNodes
 use crate::runbooks::procedures::recover::state::{Event, RecoverState};
 use crate::runbooks::procedures::recover::table::Step;
 use crate::runbooks::procedures::recover::{adoption, decide, plan, undo};
+use crate::runbooks::rules::backups::DataReview;
 use crate::runbooks::rules::forecast::{warnings, write_warnings};
 use crate::runbooks::rules::notice::Notice;
 
@@ -57,22 +55,24 @@ impl RecoverCluster {
         let begun = claim(&connections).unfinished::<RecoverState>().await?;
         let begun = begun.map(|entry| entry.state);
         let run = new_run();
-        let earlier = begun.as_ref().map(|begun| (&*begun.backup, begun.fold.as_ref()));
-        let SelectedData { named, fold, notices } =
-            selector.resolve(&mut connections, earlier).await?;
-        let mut state = step_loop::attempt(&connections, &run, |views, now| {
-            plan::choose(begun.as_ref(), named.as_ref(), &run, views.reader(Side::Destination, now))
+        let request = selector.request();
+        let earlier = begun.as_ref().map(|begun| (&*begun.backup, &begun.origin));
+        let SelectedData { named, origin } = selector.resolve(&mut connections, earlier).await?;
+        let (mut state, review) = step_loop::attempt(&connections, &run, |views, now| {
+            let destination = views.reader(Side::Destination, now);
+            let state = plan::choose(begun.as_ref(), named.as_ref(), &run, destination)?;
+            let review = match begun {
+                Some(_) => DataReview::default(),
+                None => DataReview::of(destination, &state.backup, request)?,
+            };
+            Ok((state, review))
         })
         .await?;
-        if let Some(fold) = &fold {
+        if let Some(fold) = origin.fold() {
             fold.repeat(&mut connections, &state.backup).await?;
         }
-        state.fold = fold;
-        if begun.is_none() {
-            let cluster = &state.backup.cluster;
-            state.revision =
-                revision_above_store(&connections.store, cluster, state.revision).await;
-        }
+        state.origin = origin;
+        state.revision = review.revision_above(state.revision);
         let of_archive = connections.open(&state.backup).await?;
         let mut planned = Self {
             plan_state: PlanState::new(connections, state.clone(), begun.is_some()),
@@ -91,13 +91,7 @@ impl RecoverCluster {
                 unfit.map(|fault| Box::new(planned.plan_state.describe(fault)));
         }
         planned.notices = planned.attempt(state.clone(), plan::notices).await?;
-        planned.notices.extend(notices.into_iter().chain(of_archive));
-        if begun.is_none() && state.backup.folded.is_none() {
-            let store = &planned.plan_state.connections.store;
-            planned
-                .notices
-                .extend(UnusedRecording::after(store, &state.backup).boxed().await.notices);
-        }
+        planned.notices.extend(of_archive.into_iter().chain(review.notices));
         planned.addresses = planned.attempt(state, plan::addresses).await?;
         Ok(planned)
     }
@@ -160,8 +154,8 @@ impl Runbook for RecoverCluster {
     fn conclude(&self, state: RecoverState, mut result: RunResult) -> Work<'_, RunResult> {
         async move {
             if !state.is_undo {
-                let RecoverState { backup, fold, since, revision, .. } = &state;
-                let restore = finished_restore(backup, fold.as_ref(), *since, *revision);
+                let RecoverState { backup, origin, since, revision, .. } = &state;
+                let restore = finished_restore(backup, origin, *since, *revision);
                 let connections = &self.plan_state.connections;
                 let note = restore_record::write(connections, Side::Destination, restore).await;
                 result.notes.extend(note);

@@ -9,10 +9,7 @@ use hcp_core::jiff::Timestamp;
 use serde::{Serialize, Serializer};
 use serde_json::json;
 
-use super::backup_selector::{
-    BackupSelector, SelectedData, finished_restore, revision_above_store, write_id,
-};
-use super::unused_recording::UnusedRecording;
+use super::backup_selector::{BackupSelector, SelectedData, finished_restore, write_id};
 use crate::NextAction;
 use crate::runbooks::adapter::connection::Connections;
 use crate::runbooks::adapter::restore_record;
@@ -31,6 +28,7 @@ use crate::runbooks::procedures::restore::plan::{self, Details, ResumeMode, etcd
 use crate::runbooks::procedures::restore::state::{Event, Phase, RestoreState};
 use crate::runbooks::procedures::restore::table::{RestoreStrategy, Step};
 use crate::runbooks::procedures::restore::{decide, resume};
+use crate::runbooks::rules::backups::DataReview;
 use crate::runbooks::rules::forecast::{warnings, write_warnings};
 use crate::runbooks::rules::notice::Notice;
 use crate::runbooks::rules::space::needed_space;
@@ -69,11 +67,11 @@ impl RestoreInPlace {
         let run = found.as_ref().map_or(run, |found| found.run.clone());
         let kept =
             found.as_ref().filter(|found| resume_mode != ResumeMode::Replace || !found.has_begun());
-        let is_by_moment = matches!(selector, BackupSelector::At(_));
-        let earlier = kept.map(|kept| (&*kept.backup, kept.fold.as_ref()));
-        let SelectedData { named, fold, mut notices } =
+        let request = selector.request();
+        let earlier = kept.map(|kept| (&*kept.backup, &kept.origin));
+        let SelectedData { named, origin } =
             selector.resolve(&mut connections, earlier).await.map_err(describe)?;
-        if let Some((kept, fold)) = kept.zip(fold.as_ref())
+        if let Some((kept, fold)) = kept.zip(origin.fold())
             && named.is_none()
             && resume_mode != ResumeMode::Undo
             && !kept.is_undo()
@@ -83,34 +81,33 @@ impl RestoreInPlace {
         }
         let planned = step_loop::attempt(&connections, &run, |views, now| {
             let reader = views.reader(Side::Only, now);
-            let state = plan::plan(found.as_ref(), resume_mode, named.as_ref(), &run, reader)?;
-            Ok((plan::risks(&state, resume_mode, reader)?, Details::of(&state, reader)?, state))
+            let mut state = plan::plan(found.as_ref(), resume_mode, named.as_ref(), &run, reader)?;
+            let has_choice = match resume_mode {
+                ResumeMode::Continue => !state.has_begun(),
+                ResumeMode::Replace => true,
+                ResumeMode::Undo => false,
+            };
+            let mut notices = Vec::new();
+            if has_choice {
+                let review = DataReview::of(reader, &state.backup, request)?;
+                state.revision = review.revision_above(state.revision);
+                notices = review.notices;
+            }
+            let risks = plan::risks(&state, resume_mode, reader)?;
+            Ok((risks, Details::of(&state, reader)?, notices, state))
         })
         .await;
-        let (risks, details, mut state, obstacle) = match (planned.map_err(describe), found) {
-            (Ok((risks, details, state)), _) => {
-                (risks, details, RestoreState { fold, ..state }, None)
+        let (risks, details, notices, state, obstacle) = match (planned.map_err(describe), found) {
+            (Ok((risks, details, notices, state)), _) => {
+                (risks, details, notices, RestoreState { origin, ..state }, None)
             }
             // The run may have paused the cluster under its name, so `undo` must stay possible.
             (Err(obstacle), Some(found)) if !found.has_begun() => {
-                (Vec::new(), Details::default(), found, Some(Box::new(obstacle)))
+                (Vec::new(), Details::default(), Vec::new(), found, Some(Box::new(obstacle)))
             }
             (Err(obstacle), _) => return Err(obstacle),
         };
         connections.location.target.uid = Some(state.uid.clone());
-        let has_choice = match resume_mode {
-            ResumeMode::Continue => !state.has_begun(),
-            ResumeMode::Replace => true,
-            ResumeMode::Undo => false,
-        };
-        let store = &connections.store;
-        if has_choice {
-            let cluster = &state.backup.cluster;
-            state.revision = revision_above_store(store, cluster, state.revision).await;
-        }
-        if has_choice && state.backup.folded.is_none() && !is_by_moment {
-            notices.extend(UnusedRecording::after(store, &state.backup).boxed().await.notices);
-        }
         let warnings = warnings(&risks, &location);
         let plan_state =
             PlanState { obstacle, warnings, ..PlanState::new(connections, state, is_continued) };
@@ -225,8 +222,8 @@ impl Runbook for RestoreInPlace {
             let left = warnings(&left, &self.plan_state.connections.location);
             result.notes.extend(left.iter().map(|work| format!("{work:#}")));
             if !state.is_undo() {
-                let RestoreState { backup, fold, since, revision, .. } = &state;
-                let restore = finished_restore(backup, fold.as_ref(), *since, *revision);
+                let RestoreState { backup, origin, since, revision, .. } = &state;
+                let restore = finished_restore(backup, origin, *since, *revision);
                 let connections = &self.plan_state.connections;
                 result.notes.extend(restore_record::write(connections, Side::Only, restore).await);
             }

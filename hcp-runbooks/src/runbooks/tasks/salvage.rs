@@ -7,7 +7,6 @@ use futures_util::future::join_all;
 use hcp_etcd::backup::{Backup, BackupStore};
 use kube::Client;
 
-use super::unused_recording::UnusedRecording;
 use crate::runbooks::adapter::connection::Connections;
 use crate::runbooks::adapter::{reader, survivor};
 use crate::runbooks::data::decision::Probe;
@@ -15,6 +14,7 @@ use crate::runbooks::data::error::{Fault, Stopped};
 use crate::runbooks::data::location::{Location, Side};
 use crate::runbooks::data::view::survivors::{MemberData, Survivors};
 use crate::runbooks::engine::step_loop;
+use crate::runbooks::rules::backups::{self, DataRequest, DataReview};
 use crate::runbooks::rules::survivors;
 
 /// Saves the data of one member, running or not, when etcd has lost its quorum. No member is changed.
@@ -36,7 +36,7 @@ use crate::runbooks::rules::survivors;
 pub struct Salvage {
     connections: Connections,
     survivors: Survivors,
-    recording: UnusedRecording,
+    review: DataReview,
 }
 
 impl Salvage {
@@ -54,13 +54,9 @@ impl Salvage {
     ) -> Result<Self, Stopped> {
         let location = Location::parse(cluster).map_err(Stopped::bad_name)?;
         let connections = Connections::new(&[client], location.clone(), store);
-        let survivors =
+        let (survivors, review) =
             survey(&connections).boxed().await.map_err(|fault| fault.describe(&location))?;
-        let recording = match &survivors.backup {
-            Some(backup) => UnusedRecording::after(store, backup).boxed().await,
-            None => UnusedRecording::default(),
-        };
-        Ok(Self { connections, survivors, recording })
+        Ok(Self { connections, survivors, review })
     }
 
     /// Returns the data that the plan has found.
@@ -80,7 +76,7 @@ impl Salvage {
     }
 }
 
-async fn survey(connections: &Connections) -> Result<Survivors, Fault> {
+async fn survey(connections: &Connections) -> Result<(Survivors, DataReview), Fault> {
     let mut found = step_loop::attempt(connections, "", |views, now| {
         let reader = views.reader(Side::Only, now);
         let mut found = survivors::find(reader)?;
@@ -102,15 +98,25 @@ async fn survey(connections: &Connections) -> Result<Survivors, Fault> {
         });
     }
     join_all(readers).await.into_iter().collect::<Result<(), Fault>>()?;
-    Ok(found)
+    step_loop::attempt(connections, "", |views, now| {
+        let reader = views.reader(Side::Only, now);
+        let mut found = found.clone();
+        found.judge_volumes(&backups::history(reader)?);
+        let review = match &found.backup {
+            Some(backup) => DataReview::of(reader, backup, DataRequest::Backup)?,
+            None => DataReview::default(),
+        };
+        Ok((found, review))
+    })
+    .await
 }
 
 impl fmt::Display for Salvage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "the data of {}\n{}", self.connections.location.target, self.survivors)?;
-        self.recording.notices.iter().try_for_each(|notice| writeln!(f, "{notice}"))?;
+        self.review.notices.iter().try_for_each(|notice| writeln!(f, "{notice}"))?;
         let newest = self.survivors.newest_member();
-        if let Some(recorded) = self.recording.revision
+        if let Some(recorded) = self.review.recorded_revision
             && newest.and_then(|member| member.data.revision()) <= Some(recorded)
         {
             return write!(

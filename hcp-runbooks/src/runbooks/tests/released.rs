@@ -140,7 +140,7 @@ fn records_of_format_12_keep_their_values() {
         entry.state
     };
     let folded = open("fold");
-    assert!(folded.fold.is_some() && !folded.backup.to_string().contains("stored"));
+    assert!(folded.origin.fold().is_some() && !folded.backup.to_string().contains("stored"));
     let workers = open("workers").workers;
     assert_eq!((workers.newer.len(), workers.orphaned.len()), (2, 2));
 }

@@ -61,6 +61,13 @@ const OBSTACLES: &[(&str, Change)] = &[
     ("newer-manifest", |run| run.source().flawed_backups.push(flawed(2020, &json!({ "id": "newer-format", "format": 9 })))),
     ("newest-backup-in-doubt: missing or truncated", |run| run.source().flawed_backups.push(flawed(2099, &json!({ "id": "snapshot-lost" })))),
     ("", |run| run.source().flawed_backups.push(flawed(2020, &json!({ "id": "snapshot-lost" })))),
+    ("branch-in-doubt: two etcd clusters", |run| {
+        let mut copy = json!(run.source().backups[0]);
+        let later = "2026-01-02T00:00:00Z";
+        let pair = json!({ "original": copy["cluster_id"], "copy": "1", "since": later, "is_declared": false });
+        json_patch::merge(&mut copy, &json!({ "cluster_id": "1", "time": later, "file": "b.db", "copies_1": [pair] }));
+        run.source().backups.insert(0, serde_json::from_value(copy).unwrap());
+    }),
     ("foreign-backup", |run| run.source().backups[0].cluster = "clusters/other".into()),
     ("no-replicas", |run| run.source().workload(API_SERVER).replicas = 0),
     ("no-replicas", |run| run.source().workload(ETCD).replicas = 0),

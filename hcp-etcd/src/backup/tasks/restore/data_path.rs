@@ -5,8 +5,11 @@ use std::fmt::Display;
 use jiff::Timestamp;
 
 use crate::backup::formats::run::Run;
+pub use crate::backup::history::backup_history::{
+    BackupHistory, BackupScope, HistoryRecords, NoDefault,
+};
 use crate::backup::store::restores::unrecorded;
-use crate::backup::{Backup, BackupStore, Chosen, DataChoice, FoldRecipe};
+use crate::backup::{Backup, BackupError, BackupStore, Chosen, DataChoice, FoldRecipe};
 use crate::topology::Topology;
 
 /// A restore that can no longer be undone.
@@ -63,7 +66,13 @@ pub fn recipe_of(chosen: &Chosen) -> Option<FoldRecipe> {
     chosen.recipe.clone()
 }
 
-/// Returns the highest revision that the store knows, or 0 if the store cannot be listed.
-pub async fn highest_revision(store: &BackupStore, cluster: &str) -> u64 {
-    Box::pin(store.catalog(cluster)).await.map_or(0, |catalog| catalog.highest_revision())
+/// Reads the recordings, the restores and the decisions of a cluster. Reads no manifest.
+///
+/// # Errors
+/// [`BackupError::Store`] if the store fails.
+pub async fn history_records(
+    store: &BackupStore,
+    cluster: &str,
+) -> Result<HistoryRecords, BackupError> {
+    Box::pin(store.catalog_without_backups(cluster)).await.map(HistoryRecords)
 }

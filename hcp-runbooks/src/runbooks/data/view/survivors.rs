@@ -3,6 +3,7 @@
 use std::fmt;
 
 use hcp_etcd::backup::{Backup, Flawed};
+use hcp_etcd::internal::data_path::BackupHistory;
 use serde::Serialize;
 
 use super::etcd::Etcd;
@@ -79,27 +80,31 @@ impl MemberData {
 }
 
 impl Survivors {
-    /// `stored` has the backups of the cluster, the newest first.
-    pub(crate) fn read(
-        etcd: &Etcd,
-        backup: Option<&Backup>,
-        stored: &[Backup],
-        flawed: Vec<Flawed>,
-    ) -> Self {
+    pub(crate) fn read(etcd: &Etcd, backup: Option<&Backup>, history: &BackupHistory<'_>) -> Self {
         let members = etcd.members.iter().map(|member| Survivor {
             name: member.name.clone(),
             data: member.status.as_ref().map_or(MemberData::Unread, |status| MemberData::Running {
                 revision: status.revision,
             }),
         });
-        let newest = stored.iter().find(|backup| backup.imported.is_none());
         let after_loss = etcd.members.iter().filter(|member| {
-            newest.zip(member.status.as_ref().ok()).is_some_and(|(newest, status)| {
-                newest.loss_explains(status.cluster_id, status.revision)
-            })
+            let status = member.status.as_ref();
+            status.is_ok_and(|it| history.may_follow_loss(Some(it.cluster_id), it.revision))
         });
         let after_loss = after_loss.map(|member| member.name.clone()).collect();
+        let flawed = history.in_doubt(backup).into_iter().cloned().collect();
         Self { members: members.collect(), backup: backup.cloned(), flawed, after_loss }
+    }
+
+    /// Judges the members that are down, once their volumes are read.
+    pub(crate) fn judge_volumes(&mut self, history: &BackupHistory<'_>) {
+        for Survivor { name, data } in &self.members {
+            let is_running = matches!(data, MemberData::Running { .. });
+            let follows_loss = |revision| history.may_follow_loss(None, revision);
+            if !is_running && data.revision().is_some_and(follows_loss) {
+                self.after_loss.push(name.clone());
+            }
+        }
     }
 
     /// Returns the member with the highest revision, unless the backup is as new. Those in

@@ -16,7 +16,7 @@ use serde_json::Value;
 
 use crate::internal::journal::migrate;
 use crate::runbooks::data::effect::Handover;
-use crate::runbooks::data::fold::Fold;
+use crate::runbooks::data::fold::{DataOrigin, Fold};
 use crate::runbooks::data::outage::Downtime;
 use crate::runbooks::data::reason::Refusal;
 use crate::runbooks::data::steps::RunState;
@@ -187,8 +187,8 @@ pub(crate) struct Restore {
     down_since: Option<Timestamp>,
     #[serde(skip_serializing_if = "Option::is_none")]
     outage_seconds: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    fold: Option<Fold>,
+    #[serde(flatten)]
+    origin: StoredOrigin,
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     absent_members: BTreeSet<String>,
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
@@ -212,8 +212,33 @@ pub(crate) struct Recovery {
     since: Timestamp,
     revision: u64,
     nodes: BTreeSet<String>,
+    #[serde(flatten)]
+    origin: StoredOrigin,
+}
+
+#[derive(Serialize, Deserialize)]
+struct StoredOrigin {
     #[serde(skip_serializing_if = "Option::is_none")]
     fold: Option<Fold>,
+    /// An older version ignores this field, and still resumes the run. So it needs no new format.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    at: Option<String>,
+}
+
+impl From<DataOrigin> for StoredOrigin {
+    fn from(origin: DataOrigin) -> Self {
+        match origin {
+            DataOrigin::Backup => Self { fold: None, at: None },
+            DataOrigin::BackupAt(at) => Self { fold: None, at: Some(at) },
+            DataOrigin::Fold(fold) => Self { fold: Some(fold), at: None },
+        }
+    }
+}
+
+impl From<StoredOrigin> for DataOrigin {
+    fn from(StoredOrigin { fold, at }: StoredOrigin) -> Self {
+        fold.map(Self::Fold).or_else(|| at.map(Self::BackupAt)).unwrap_or_default()
+    }
 }
 
 impl Stored for MoveState {
@@ -360,7 +385,7 @@ impl Stored for RestoreState {
 
     fn format(&self) -> u32 {
         let sets = [&self.absent, &self.workers.newer, &self.workers.orphaned];
-        if self.fold.is_some() || sets.iter().any(|set| !set.is_empty()) {
+        if self.origin.fold().is_some() || sets.iter().any(|set| !set.is_empty()) {
             FORMAT_12
         } else if self.strategy == RestoreStrategy::Script {
             FORMAT_10
@@ -386,7 +411,7 @@ impl Stored for RestoreState {
             strategy,
             detour,
             downtime,
-            fold,
+            origin,
             absent,
             workers,
         } = self.clone();
@@ -421,7 +446,7 @@ impl Stored for RestoreState {
             detour,
             down_since: downtime.since,
             outage_seconds: downtime.longest,
-            fold,
+            origin: origin.into(),
             absent_members: absent,
             newer_nodes: workers.newer,
             orphaned_nodes: workers.orphaned,
@@ -475,7 +500,7 @@ impl Stored for RestoreState {
             working,
             old: OldData { health, ready, highest, last_write, history },
             api_generation: work.generation,
-            fold: work.fold,
+            origin: work.origin.into(),
             absent: work.absent_members,
             workers: Workers {
                 newer: work.newer_nodes,
@@ -491,17 +516,19 @@ impl Stored for RecoverState {
     type Work = Recovery;
 
     fn format(&self) -> u32 {
-        if self.fold.is_some() { FORMAT_12 } else { FORMAT_10 }
+        if self.origin.fold().is_some() { FORMAT_12 } else { FORMAT_10 }
     }
 
     fn work(&self) -> Recovery {
-        let Self { run: _, is_undo: _, step: _, backup, since, revision, nodes, fold } =
+        let Self { run: _, is_undo: _, step: _, backup, since, revision, nodes, origin } =
             self.clone();
-        Recovery { backup: Arc::unwrap_or_clone(backup), since, revision, nodes, fold }
+        let backup = Arc::unwrap_or_clone(backup);
+        Recovery { backup, since, revision, nodes, origin: origin.into() }
     }
 
     fn from_record(run: String, is_undo: bool, step: RecoverStep, work: Recovery) -> Self {
-        let Recovery { backup, since, revision, nodes, fold } = work;
-        Self { run, is_undo, step, backup: backup.into(), since, revision, nodes, fold }
+        let Recovery { backup, since, revision, nodes, origin } = work;
+        let origin = origin.into();
+        Self { run, is_undo, step, backup: backup.into(), since, revision, nodes, origin }
     }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use hcp_core::version::ReleaseVersion;
 use hcp_etcd::backup::Backup;
+use hcp_etcd::internal::data_path::BackupScope;
 
 use super::context::DecisionContext;
 use super::state::RecoverState;
@@ -73,14 +74,13 @@ pub(crate) fn choose(
 }
 
 fn newest(destination: SideReader<'_>) -> Decision<Backup> {
-    let mut whole = backups::all(destination)?.to_vec();
-    whole.retain(Backup::has_attachment);
-    let ids: BTreeSet<_> = whole.iter().filter_map(|backup| backup.openshift_id.as_ref()).collect();
+    let whole = destination.backups()?.iter().filter(|backup| backup.has_attachment());
+    let ids: BTreeSet<_> = whole.filter_map(|backup| backup.openshift_id.as_ref()).collect();
     if ids.len() > 1 {
         return refuse(Refusal::SeveralClusters { ids: joined(ids) });
     }
-    let newest = backups::newest_of(whole, None, &[]).or_else(refuse)?;
-    backups::none_is_skipped(destination, newest.as_ref())?;
+    let scope = BackupScope { openshift_id: None, needs_attachment: true };
+    let newest = backups::default_backup(destination, scope, &[])?;
     newest.map_or_else(|| refuse(Refusal::NoWholeBackup), Ok)
 }
 
@@ -167,9 +167,10 @@ pub(crate) fn notices(context: DecisionContext<'_>) -> Decision<Vec<Notice>> {
         other.openshift_id == backup.openshift_id && other.revision > backup.revision
     });
     notices.extend(newer.map(|newer| Notice::NewerSnapshot(newer.time)));
-    let unread = if_answered(backups::in_doubt(context.destination, Some(backup)))?;
-    notices
-        .extend(unread.into_iter().flatten().map(|entry| Notice::FlawedEntry(entry.to_string())));
+    if let Some(history) = if_answered(backups::history(context.destination))? {
+        let unread = history.in_doubt(Some(backup)).into_iter();
+        notices.extend(unread.map(|entry| Notice::FlawedEntry(entry.to_string())));
+    }
     let cluster = context.original()?;
     notices.extend(contents::user_volumes(context.archive)?.map(Notice::Unsaved));
     notices.extend(cluster.addresses.unnamed_services.iter().cloned().map(Notice::NoHostName));

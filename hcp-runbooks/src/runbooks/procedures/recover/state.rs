@@ -8,7 +8,7 @@ use hcp_etcd::backup::Backup;
 use hcp_etcd::snapshot::raised_revision;
 
 use super::table::{Guard, RECOVER, Row, Step, UNDO};
-use crate::runbooks::data::fold::Fold;
+use crate::runbooks::data::fold::DataOrigin;
 use crate::runbooks::data::steps::RunState;
 
 #[derive(Clone, Debug)]
@@ -23,8 +23,7 @@ pub(crate) struct RecoverState {
     pub(crate) revision: u64,
     /// The nodes that have reported to the new control plane.
     pub(crate) nodes: BTreeSet<String>,
-    /// The way to the backup, if it is a recorded moment that the store has no file of.
-    pub(crate) fold: Option<Fold>,
+    pub(crate) origin: DataOrigin,
 }
 
 /// The end of a step.
@@ -45,7 +44,7 @@ impl RecoverState {
             since: now,
             revision,
             nodes: BTreeSet::new(),
-            fold: None,
+            origin: DataOrigin::default(),
         }
     }
 }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use hcp_etcd::backup::Backup;
+use hcp_etcd::internal::data_path::BackupScope;
 
 use crate::runbooks::data::decision::{Decision, Probe, SideReader, all_of, if_answered, refuse};
 use crate::runbooks::data::reason::Refusal;
@@ -46,10 +47,9 @@ fn select(reader: SideReader<'_>, named: Option<&Backup>) -> Decision<Backup> {
 }
 
 fn newest(reader: SideReader<'_>, id: Option<&str>) -> Decision<Backup> {
-    let backups = backups::all(reader)?;
     let running = reader.etcd()?.members.iter().filter_map(|member| member.status.as_ref().ok());
     let running: Vec<_> = running.map(|status| (status.cluster_id, status.revision)).collect();
-    let newest = backups::newest_of(backups.to_vec(), id, &running).or_else(refuse)?;
-    backups::none_is_skipped(reader, newest.as_ref())?;
+    let scope = BackupScope { openshift_id: id, needs_attachment: false };
+    let newest = backups::default_backup(reader, scope, &running)?;
     newest.map_or_else(|| refuse(Refusal::NoBackup), Ok)
 }

@@ -9,6 +9,7 @@ use crate::BackupGap;
 use crate::runbooks::data::decision::{
     Decision, SideReader, all_of, if_answered, refuse, refuse_each,
 };
+use crate::runbooks::data::fold::DataOrigin;
 use crate::runbooks::data::outage::{Downtime, Starts};
 use crate::runbooks::data::reason::{Refusal, Risk};
 use crate::runbooks::data::steps::RunState as _;
@@ -133,7 +134,7 @@ fn survey(named: Option<&Backup>, run: &str, reader: SideReader<'_>) -> Decision
         old: OldData { ready: workloads.ready_members(), ..OldData::default() },
         api_generation: None,
         attempts: 0,
-        fold: None,
+        origin: DataOrigin::default(),
         absent: [].into(),
         workers: Workers::default(),
     };

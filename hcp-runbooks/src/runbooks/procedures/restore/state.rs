@@ -10,7 +10,7 @@ use hcp_etcd::snapshot::raised_revision;
 
 use super::table::{Guard, PREPARED, RestoreStrategy, Row, Step, UNDO, WITH_SCRIPT};
 use crate::runbooks::data::effect::ScriptArguments;
-use crate::runbooks::data::fold::Fold;
+use crate::runbooks::data::fold::DataOrigin;
 use crate::runbooks::data::outage::Downtime;
 use crate::runbooks::data::reason::Remedy;
 use crate::runbooks::data::steps::{RunState, number, position};
@@ -65,8 +65,7 @@ pub(crate) struct RestoreState {
     pub(crate) api_generation: Option<i64>,
     /// The number of earlier restores that this one has replaced.
     pub(crate) attempts: u32,
-    /// The way to the backup, if it is a recorded moment that the store has no file of.
-    pub(crate) fold: Option<Fold>,
+    pub(crate) origin: DataOrigin,
     /// The members that could not start when the run last looked.
     pub(crate) absent: BTreeSet<String>,
     pub(crate) workers: Workers,

@@ -19,6 +19,12 @@ subject! {
         remedy: "repair or remove that entry, or name a backup",
         next: [NameBackup],
     }
+    BranchInDoubt { cause: String } = "branch-in-doubt" {
+        place: "the store",
+        problem: "{cause}",
+        remedy: "choose a backup of the production by its id",
+        next: [NameBackup],
+    }
     NoBackup = "no-backup" {
         place: "the store",
         problem: "the store has no backup under the name {cluster} with the OpenShift id of this \
