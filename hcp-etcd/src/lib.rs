@@ -57,6 +57,7 @@
 //! | `metrics` | yes | [`EtcdMetrics`] for a `prometheus-client` registry |
 //! | `backup` | no | `backup`: take, keep and test backups, in S3 or in a directory |
 //! | `age` | no | encryption of backups |
+//! | `gzip` | no | compresses the data that a restore sends to pods; part of `compression` |
 //! | `compression` | no | zstd for backups, and imports of gzip, tar, zip and zstd files |
 //! | `signatures` | no | signatures of backups, in the format of `minisign` |
 //! | `azure`, `gcs` | no | backups in Azure Blob Storage and Google Cloud Storage |

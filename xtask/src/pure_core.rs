@@ -24,7 +24,7 @@ const ROUNDS: &[&[&str]] = &[
     &["hcp-etcd/gcs", "hcp-metrics/layer", "hcp/fake"],
     &["hcp-etcd/signatures", "hcp-metrics/schemars", "hcp/alerts"],
     &["hcp-core/reload", "hcp/incidents"],
-    &["hcp/rustls-tls"],
+    &["hcp-etcd/gzip", "hcp/rustls-tls"],
     &["hcp-core/tls", "hcp/check"],
     &["hcp/usage"],
     &["hcp-etcd/schemars", "hcp/schemars"],

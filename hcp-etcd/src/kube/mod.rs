@@ -51,6 +51,8 @@ mod settings;
 #[doc(hidden)]
 pub mod shell;
 mod spec;
+#[cfg(feature = "backup")]
+pub(crate) mod transfer;
 mod tunnel;
 mod volumes;
 

@@ -53,6 +53,7 @@ use crate::backup::{
 };
 use crate::clock::{Clock as _, SystemClock};
 use crate::diagnosis::Diagnosis;
+use crate::kube::transfer::data_directory::DataDirectory;
 use crate::recovery::RecoveryError;
 use crate::snapshot::restore::is_revision_of_copy;
 use crate::topology::MemberName;
@@ -82,7 +83,7 @@ pub struct SetRestore {
     #[serde(skip)]
     source: Source,
     #[serde(skip)]
-    database: Option<transfer::Database>,
+    database: Option<DataDirectory>,
     #[serde(skip)]
     helper_image: String,
     #[serde(flatten)]

@@ -164,7 +164,16 @@ pub(crate) fn verify_hashed(
 /// ```
 pub fn inspect(path: &Path) -> Result<SnapshotContents, SnapshotError> {
     let (file, size) = open(path)?;
-    SnapshotContents::read(&file, size).map_err(|fault| fault.in_file(path))
+    inspect_file(&file, size, path)
+}
+
+/// Does the same as [`inspect`] for an open file. `path` is only a name.
+pub(crate) fn inspect_file(
+    file: &File,
+    size: u64,
+    path: &Path,
+) -> Result<SnapshotContents, SnapshotError> {
+    SnapshotContents::read(file, size).map_err(|fault| fault.in_file(path))
 }
 
 /// Opens a regular file, and returns it with its size.

@@ -8,6 +8,8 @@ mod raft;
 use serde::Serialize;
 use sha1::{Digest as _, Sha1};
 
+#[cfg(all(feature = "kube", feature = "backup"))]
+pub(crate) use self::database::OpenSnapshot;
 use super::SnapshotContents;
 use crate::topology::{EtcdUrl, MemberName};
 use crate::version::{NEWEST_MINOR, parse};
@@ -34,9 +36,12 @@ struct Member {
 
 /// Returns `false` if the snapshot is of a newer etcd than our tests have run. Only its own `etcdutl` knows its formats.
 pub(crate) fn is_tested(snapshot: &SnapshotContents) -> bool {
-    snapshot.cluster_version.as_deref().is_none_or(|version| {
-        parse(version).is_some_and(|[major, minor, _]| [major, minor] <= NEWEST_MINOR)
-    })
+    snapshot.cluster_version.as_deref().is_none_or(is_tested_version)
+}
+
+/// Returns `true` for a version such as `3.5.21` that is not newer than our tests.
+pub(crate) fn is_tested_version(version: &str) -> bool {
+    parse(version).is_some_and(|[major, minor, _]| [major, minor] <= NEWEST_MINOR)
 }
 
 impl NewCluster {

@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use futures_util::TryStreamExt as _;
 use hyper::Method;
 use object_store::path::Path as StorePath;
 use tempfile::TempPath;
 use tokio::fs::File;
-use tokio::io::{AsyncWrite, sink};
+use tokio::io::{AsyncWrite, AsyncWriteExt as _, sink};
 use tokio::task::spawn_blocking;
 
 use crate::backup::formats::error::unusable_file;
-use crate::backup::store::scratch::unnamed_file;
 use crate::backup::{Backup, BackupError, Scratch};
 use crate::grpc::Secret;
 use crate::snapshot::etcdutl::ON_PATH;
@@ -65,9 +65,12 @@ impl BackupStore {
         self.signatures.warn_if_ignored();
         let file = backup.snapshot_file();
         if let Some(kept) = self.kept.as_ref().and_then(|kept| kept.file_of(backup)) {
-            let copied = super::kept::copy(kept, backup.size, output).await;
-            let object = file.path.to_string();
-            return copied.map(|()| None).map_err(|source| BackupError::Output { object, source });
+            let refused = |source| BackupError::Output { object: file.path.to_string(), source };
+            let mut pieces = super::kept::pieces(kept, backup.size);
+            while let Some(piece) = pieces.try_next().await.map_err(unusable_file(&self.scratch))? {
+                output.write_all(&piece).await.map_err(refused)?;
+            }
+            return output.flush().await.map(|()| None).map_err(refused);
         }
         match &backup.encoded {
             None => Ok(self.download_tallied(&file, output).await?.before_trailer),
@@ -119,25 +122,12 @@ impl BackupStore {
     /// # Errors
     /// [`BackupError`] if the backup is gone or damaged, or the disk is full.
     pub async fn index(&self, backup: &Backup, prefix: &str) -> Result<Index, BackupError> {
-        let (file, failed) = (unnamed_file(&self.scratch)?, unusable_file(&self.scratch));
-        let content = File::from_std(file.try_clone().map_err(&failed)?);
-        self.copy_to_file(backup, content, &self.scratch).await?;
-        // A local fold is on this disk already.
-        let is_stored = self.unstored_backup(&backup.cluster) != Some(backup);
-        if let Some(kept) = self.kept.as_ref().filter(|_| is_stored) {
-            kept.offer(backup, &file);
-        }
+        let file = self.download_unnamed(backup).await?;
         let (size, name, prefix) = (backup.size, backup.path().to_string(), prefix.to_owned());
         let finding =
             spawn_blocking(move || Index::of_file(file, size, name.as_ref(), prefix.as_bytes()));
-        let found = finding.await.map_err(|panic| failed(panic.into()))?;
+        let found = finding.await.map_err(|panic| unusable_file(&self.scratch)(panic.into()))?;
         Ok(found.map_err(RestoreError::from)?)
-    }
-
-    /// Returns a store that keeps the file of its last [`index`](Self::index), and reads that backup from there.
-    #[cfg(feature = "kube")]
-    pub(crate) fn keeping_snapshot(&self) -> Self {
-        Self { kept: Some(std::sync::Arc::default()), ..self.clone() }
     }
 
     /// Returns the keys that begin with `prefix`, with their values at the time of the backup.

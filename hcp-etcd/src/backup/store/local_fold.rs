@@ -1,20 +1,16 @@
 //! [`LocalFold`]: a recorded moment as a backup that is only on this machine.
 
 use std::fs::File;
-use std::io;
-use std::os::unix::fs::FileExt as _;
 use std::sync::Arc;
 
-use futures_util::stream::{self, BoxStream, StreamExt as _};
+use futures_util::stream::{self, BoxStream, StreamExt as _, TryStreamExt as _};
 use hyper::body::Bytes;
 use object_store::path::Path;
-use tokio::task::spawn_blocking;
 
 use super::BackupStore;
 use super::fold::OldValues;
 use super::target::Target;
 use crate::backup::formats::error::not_recorded;
-use crate::backup::formats::pipe::PIECE;
 use crate::backup::history::catalog::BackupCatalog;
 use crate::backup::{Backup, BackupError, FoldRecipe, Moment};
 
@@ -35,7 +31,7 @@ pub struct LocalFold {
 pub(super) struct Unstored {
     backup: Backup,
     recipe: Option<FoldRecipe>,
-    snapshot: File,
+    snapshot: Arc<File>,
     /// The attachment, still encrypted.
     attachment: Bytes,
 }
@@ -142,7 +138,7 @@ impl BackupStore {
         let fold = Unstored {
             backup: backup.clone(),
             recipe: Some(recipe.clone()),
-            snapshot: snapshot.file,
+            snapshot: Arc::new(snapshot.file),
             attachment,
         };
         Ok(LocalFold {
@@ -154,6 +150,7 @@ impl BackupStore {
 
     /// Returns a store that also lists and reads this verified snapshot.
     pub(super) fn showing(self, backup: Backup, snapshot: File) -> Self {
+        let snapshot = Arc::new(snapshot);
         let file = Unstored { backup, recipe: None, snapshot, attachment: Bytes::new() };
         Self { unstored: Some(Arc::new(file)), ..self }
     }
@@ -163,19 +160,29 @@ impl BackupStore {
         Some(&self.unstored.as_ref()?.backup).filter(|backup| backup.cluster == cluster)
     }
 
+    /// Returns the file of this backup, if the backup is the local fold.
+    pub(super) fn unstored_snapshot(&self, backup: &Backup) -> Option<Arc<File>> {
+        let fold = self.unstored.as_ref().filter(|fold| fold.backup.path() == backup.path())?;
+        Some(Arc::clone(&fold.snapshot))
+    }
+
     /// Returns the content of a file, if it belongs to the local fold.
     pub(super) fn unstored_pieces(
         &self,
         path: &Path,
     ) -> Option<BoxStream<'static, object_store::Result<Bytes>>> {
-        let fold = Arc::clone(self.unstored.as_ref()?);
+        let fold = self.unstored.as_ref()?;
         if *path == fold.backup.attachment_path() {
             return Some(stream::iter([Ok(fold.attachment.clone())]).boxed());
         } else if *path != fold.backup.path() {
             return None;
         }
-        let offsets = stream::iter((0..fold.backup.size).step_by(PIECE));
-        Some(offsets.then(move |offset| Arc::clone(&fold).piece(offset)).boxed())
+        let failed = |error: std::io::Error| object_store::Error::Generic {
+            store: "scratch directory",
+            source: error.into(),
+        };
+        let pieces = super::kept::pieces(Arc::clone(&fold.snapshot), fold.backup.size);
+        Some(pieces.map_err(failed).boxed())
     }
 }
 
@@ -191,19 +198,5 @@ impl FoldRecipe {
             catalog.backups.iter().find(|backup| backup.id() == id).or(target.whole)
         });
         Ok(target)
-    }
-}
-
-impl Unstored {
-    /// Several readers share the file, so none may move its position.
-    async fn piece(self: Arc<Self>, offset: u64) -> object_store::Result<Bytes> {
-        let reading = spawn_blocking(move || {
-            let left = usize::try_from(self.backup.size - offset).unwrap_or(PIECE);
-            let mut piece = vec![0; left.min(PIECE)];
-            self.snapshot.read_exact_at(&mut piece, offset).map(|()| piece.into())
-        });
-        reading.await.unwrap_or_else(|panic| Err(io::Error::from(panic))).map_err(|error| {
-            object_store::Error::Generic { store: "scratch directory", source: error.into() }
-        })
     }
 }

@@ -1,60 +1,40 @@
-//! Sends the data to the helper pods. Each piece is read and compressed once for all of them.
+//! Gives the helper pods their data.
 
-mod script;
-
+use std::fs::File;
 use std::io;
-use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::{join, join_all};
-use futures_util::{StreamExt as _, stream};
+use futures_util::future::join_all;
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
-use sha2::{Digest as _, Sha256};
-use tokio::fs::File;
-use tokio::io::AsyncReadExt as _;
-use tokio::sync::mpsc;
-use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
 
-use self::script::Encoding;
 use super::SetRestore;
 use super::helper::{self, Helper};
 use super::place::SetPlace;
 use super::waiting::{POLL, Reporter};
-use crate::backup::{BackupError, Scratch};
+use crate::backup::BackupError;
 use crate::kube::shell::{PodShell, ShellError};
-use crate::snapshot::new_cluster::{NewCluster, is_tested};
+use crate::kube::transfer::data_directory::DataDirectory;
+use crate::kube::transfer::script::{FUNCTIONS, FileTransfer};
+use crate::kube::transfer::sender::{self, Encoding, Receiver, Sent};
+use crate::snapshot::new_cluster::NewCluster;
 
-const PIECE: u64 = 1 << 20;
-/// The number of pieces by which one helper may lag behind the others.
-const QUEUE: usize = 4;
 const PROBE_TIMEOUT: Duration = Duration::from_secs(60);
-
-/// The proved database that all members get, in a temporary directory.
-#[derive(Debug)]
-pub(super) struct Database(Scratch);
-
-impl Database {
-    fn path(&self) -> PathBuf {
-        self.0.path().join("db")
-    }
-}
+/// The room for the write-ahead logs of the new and of the running member, in bytes.
+const LOGS: u64 = 256_000_000;
 
 impl SetRestore {
     /// Returns `None` if the snapshot is of so new an etcd that the helpers must run `etcdutl`.
-    pub(super) async fn write_database(&self) -> Result<Option<Database>, BackupError> {
-        let snapshot = self.source.snapshot.clone();
-        if !is_tested(&snapshot) {
-            return Ok(None);
-        }
-        let cluster = self.new_cluster();
-        let database = Database(self.store.scratch()?);
-        let writing = move || {
-            cluster.write_temporary_database(&snapshot, &database.path())?;
-            Ok(Some(database))
-        };
-        self.store.blocking(writing).await
+    pub(super) async fn write_database(&self) -> Result<Option<DataDirectory>, BackupError> {
+        let run = &self.journal.run;
+        let cluster = NewCluster::new(&run.members, &run.token(), self.journal.revision);
+        let path = self.source.snapshot.path.clone();
+        let file = File::open(&path);
+        let file = file.map_err(|source| BackupError::File { path: path.clone(), source })?;
+        let contents = Some(self.source.snapshot.contents.clone());
+        DataDirectory::write(&self.store, cluster, Arc::new(file), path, contents).await
     }
 
     /// Gives the data to pods that are receiving. An error comes with its pod.
@@ -64,121 +44,83 @@ impl SetRestore {
         reporter: &Reporter<'_>,
     ) -> Result<(), (&'p Pod, ShellError)> {
         let Some(&first) = pods.first() else { return Ok(()) };
-        let local = |error: io::Error| (first, error.into());
         reporter.set("the transfer of the data has not begun");
-        let path = self
-            .database
-            .as_ref()
-            .map_or_else(|| self.source.snapshot.path.clone(), Database::path);
-        let size = tokio::fs::metadata(&path).await.map_err(local)?.len();
-        let encoding = self.encoding(first, &path).await.map_err(|error| (first, error))?;
-        let mut queues = Vec::new();
-        let mut uploads = Vec::new();
-        for pod in pods {
-            let (queue, pieces) = mpsc::channel(QUEUE);
-            queues.push(queue);
-            uploads.push(self.upload(pod, size, &encoding, pieces));
+        let encoding = self.encoding(first).await.map_err(|error| (first, error))?;
+        let sent = self.upload(pods, encoding, reporter).await;
+        let sent = sent.map_err(|error| (first, error.into()))?;
+        let ended = join_all(pods.iter().map(|pod| self.has_received(pod)).collect::<Vec<_>>());
+        for ((pod, result), has_ended) in pods.iter().zip(sent).zip(ended.await) {
+            if !has_ended {
+                result.map_err(|error| (*pod, error))?;
+            }
         }
-        let progress = |sent: u64| {
-            reporter.set(format!("the helpers have received {} of {} MiB", sent >> 20, size >> 20));
-        };
-        let (dealt, uploaded) =
-            join(deal(&path, &encoding, queues, progress), join_all(uploads)).await;
-        dealt.map_err(local)?;
-        pods.iter()
-            .zip(uploaded)
-            .try_for_each(|(pod, result)| result.map_err(|error| (*pod, error)))
-    }
-
-    fn new_cluster(&self) -> NewCluster {
-        NewCluster::new(&self.journal.run.members, &self.journal.run.token(), self.journal.revision)
+        Ok(())
     }
 
     fn receiver(&self, pod: &Pod) -> PodShell {
         PodShell::new(SetPlace::of(&self.etcd).api(), &pod.name_any(), helper::RECEIVE)
     }
 
-    /// The way through the API server is the slowest part, so the bytes go compressed if the image can decode them.
-    async fn encoding(&self, pod: &Pod, path: &Path) -> Result<Encoding, ShellError> {
+    async fn encoding(&self, pod: &Pod) -> Result<Encoding, ShellError> {
         let mut answer = Vec::new();
-        timeout(PROBE_TIMEOUT, self.receiver(pod).download(script::PROBE, &mut answer))
+        timeout(PROBE_TIMEOUT, self.receiver(pod).download(Encoding::PROBE, &mut answer))
             .await
             .map_err(io::Error::from)??;
-        #[cfg(feature = "compression")]
-        if answer.starts_with(b"gzip") {
-            return Ok(Encoding::Gzip);
-        }
-        let mut file = File::open(path).await?;
-        let mut digest = Sha256::new();
-        while let Some(piece) = next_piece(&mut file).await? {
-            digest.update(piece);
-        }
-        let digits: Vec<_> = digest.finalize().iter().map(|byte| format!("{byte:02x}")).collect();
-        Ok(Encoding::Plain { sha256: digits.concat() })
+        Ok(Encoding::of_probe(&String::from_utf8_lossy(&answer)))
     }
 
-    /// Sends the pieces, and waits until the container that has received them has ended.
-    async fn upload(
-        &self,
-        pod: &Pod,
-        size: u64,
-        encoding: &Encoding,
-        mut pieces: mpsc::Receiver<Vec<u8>>,
-    ) -> Result<(), ShellError> {
-        let name = pod.name_any();
-        let (script, small_files) = if self.database.is_some() {
-            let member = self
-                .journal
-                .run
-                .members
-                .iter()
-                .find(|(member, _)| helper::name_of(member.as_str()) == name);
-            let files = member.and_then(|(member, _)| self.new_cluster().member_files(member));
-            let files = files.ok_or_else(|| io::Error::other("the pod belongs to no member"))?;
-            (script::of_directory(&files, size, encoding), files.map(|(_, bytes)| bytes).concat())
-        } else {
-            (script::of_snapshot(size, encoding), Vec::new())
+    async fn upload(&self, pods: &[&Pod], encoding: Encoding, reporter: &Reporter<'_>) -> Sent {
+        let snapshot = &self.source.snapshot.path;
+        let path = self.database.as_ref().map_or_else(|| snapshot.clone(), DataDirectory::database);
+        let size = tokio::fs::metadata(&path).await?.len();
+        let progress = |sent: u64| {
+            reporter.set(format!("the helpers have received {} of {} MiB", sent >> 20, size >> 20));
         };
-        let input = stream::iter([small_files])
-            .chain(stream::poll_fn(move |context| pieces.poll_recv(context)));
-        let sent = self.receiver(pod).upload(&script, input.map(Ok).boxed()).await;
-        // The end of the container can cut off the answer, also for the transfer of an earlier process.
+        let Some(directory) = &self.database else {
+            let transfer = FileTransfer::of(&path, 0, encoding).await?;
+            let script = format!("{FUNCTIONS}\n{}\n{}", prologue(2 * size), transfer.of_snapshot());
+            let receiver = |pod: &&Pod| Receiver {
+                shell: self.receiver(pod),
+                script: script.clone(),
+                preamble: Vec::new(),
+            };
+            let receivers = pods.iter().map(receiver).collect();
+            let file = tokio::fs::File::open(&path).await?;
+            return sender::send(file, encoding, receivers, progress).await;
+        };
+        let mut members = Vec::new();
+        for pod in pods {
+            let mut names = self.journal.run.members.iter().map(|(member, _)| member.as_str());
+            let member = names.find(|member| helper::name_of(member) == pod.name_any());
+            let member = member.ok_or_else(|| io::Error::other("the pod belongs to no member"))?;
+            members.push((self.receiver(pod), member));
+        }
+        directory.send(members, &prologue(size), (0, encoding), progress).await
+    }
+
+    /// Waits for the end of the container that receives. That end can cut off the answer of the
+    /// script, also for the transfer of an earlier process.
+    async fn has_received(&self, pod: &Pod) -> bool {
+        let name = pod.name_any();
         let receives = |pod: Pod| Helper::of(&pod, &self.journal.run.token()) == Helper::Receiving;
         for _ in 0..20 {
             if SetPlace::of(&self.etcd).get(&name).await.is_ok_and(|pod| !pod.is_some_and(receives))
             {
-                return Ok(());
+                return true;
             }
             sleep(POLL).await;
         }
-        sent
+        false
     }
 }
 
-/// Gives each queue the encoded file. The upload of a closed queue has the cause.
-async fn deal(
-    path: &Path,
-    encoding: &Encoding,
-    queues: Vec<mpsc::Sender<Vec<u8>>>,
-    progress: impl Fn(u64),
-) -> io::Result<()> {
-    let mut file = File::open(path).await?;
-    let mut sent = 0;
-    loop {
-        let piece = next_piece(&mut file).await?;
-        let is_end = piece.is_none();
-        sent += piece.as_ref().map_or(0, Vec::len) as u64;
-        let encoding = encoding.clone();
-        let encoded = spawn_blocking(move || encoding.encode(piece)).await??;
-        let sends: Vec<_> = queues.iter().map(|queue| queue.send(encoded.clone())).collect();
-        if join_all(sends).await.iter().all(Result::is_err) || is_end {
-            return Ok(());
-        }
-        progress(sent);
-    }
-}
-
-async fn next_piece(file: &mut File) -> io::Result<Option<Vec<u8>>> {
-    let mut piece = Vec::new();
-    Ok((file.take(PIECE).read_to_end(&mut piece).await? > 0).then_some(piece))
+/// The data must not fill the volume of a member that serves.
+fn prologue(room: u64) -> String {
+    let needed = (room + LOGS) >> 10;
+    format!(
+        r#"until [ -e /dev/shm/ready ]; do sleep 1; done
+rm -rf "$WORK"/part.*
+set -- $(df -Pk "$WORK" | tail -n 1)
+[ "$4" -ge {needed} ] || fail "the volume has $4 KiB free, and needs {needed}; expand it, or delete old data""#
+    )
 }

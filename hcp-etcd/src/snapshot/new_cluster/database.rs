@@ -34,6 +34,16 @@ struct Hashes {
     written: u32,
 }
 
+/// A verified snapshot, whose file may have no name.
+#[derive(Clone, Copy)]
+pub(crate) struct OpenSnapshot<'a> {
+    pub(crate) file: &'a File,
+    pub(crate) length: u64,
+    /// The name for errors.
+    pub(crate) name: &'a Path,
+    pub(crate) contents: &'a SnapshotContents,
+}
+
 impl NewCluster {
     /// Writes `member/snap/db` into a new file, syncs the file, and proves each bucket. Blocks.
     pub(crate) fn write_database(
@@ -41,6 +51,9 @@ impl NewCluster {
         snapshot: &VerifiedSnapshot,
         path: &Path,
     ) -> Result<(), RestoreError> {
+        let (file, length) = open(&snapshot.path)?;
+        let snapshot =
+            OpenSnapshot { file: &file, length, name: &snapshot.path, contents: snapshot };
         let output = create(path)?;
         let (is_writing, ended) = mpsc::channel::<()>();
         // The copy and the proof need the processor, so the disk works beside them.
@@ -65,7 +78,7 @@ impl NewCluster {
     #[cfg(all(feature = "kube", feature = "backup"))]
     pub(crate) fn write_temporary_database(
         &self,
-        snapshot: &VerifiedSnapshot,
+        snapshot: OpenSnapshot<'_>,
         path: &Path,
     ) -> Result<(), RestoreError> {
         self.write_and_prove(snapshot, &create(path)?, path)
@@ -73,18 +86,17 @@ impl NewCluster {
 
     fn write_and_prove(
         &self,
-        snapshot: &VerifiedSnapshot,
+        snapshot: OpenSnapshot<'_>,
         output: &File,
         path: &Path,
     ) -> Result<(), RestoreError> {
-        let (source, length) = open(&snapshot.path)?;
-        let hashes =
-            self.build(&source, length, snapshot, output).map_err(|fault| match fault {
-                Fault::Io(error) => failed("copy the snapshot to", path)(error),
-                fault @ Fault::Damage { .. } => fault.in_file(&snapshot.path).into(),
-            })?;
-        let found = self.prove_database(snapshot, path)?;
-        if hashes.read != snapshot.hash || hashes.written != found.hash {
+        let OpenSnapshot { file, length, name, contents } = snapshot;
+        let hashes = self.build(file, length, contents, output).map_err(|fault| match fault {
+            Fault::Io(error) => failed("copy the snapshot to", path)(error),
+            fault @ Fault::Damage { .. } => fault.in_file(name).into(),
+        })?;
+        let found = self.prove_database(contents, path)?;
+        if hashes.read != contents.hash || hashes.written != found.hash {
             return Err(self.unproved(DIFFERENT));
         }
         Ok(())
@@ -93,7 +105,7 @@ impl NewCluster {
     /// Checks the keys, the revision and the members in a database of any writer.
     pub(in crate::snapshot) fn prove_database(
         &self,
-        snapshot: &VerifiedSnapshot,
+        snapshot: &SnapshotContents,
         path: &Path,
     ) -> Result<SnapshotContents, RestoreError> {
         let file = File::open(path).map_err(failed("open", path))?;

@@ -2,7 +2,6 @@
 
 use std::io;
 
-use futures_util::stream::BoxStream;
 use hcp_etcd::kube::shell::{PodShell, ShellError};
 use tokio::io::AsyncWrite;
 use tokio::time::timeout;
@@ -47,20 +46,11 @@ impl Container<'_> {
         self.shell().download(script, output).await.map_err(|error| self.fault(error))
     }
 
-    /// Runs a script with this input. The script must count its bytes.
-    pub(super) async fn upload(
-        self,
-        script: &str,
-        input: BoxStream<'_, io::Result<Vec<u8>>>,
-    ) -> Result<(), Fault> {
-        self.shell().upload(script, input).await.map_err(|error| self.fault(error))
-    }
-
-    fn shell(self) -> PodShell {
+    pub(super) fn shell(self) -> PodShell {
         PodShell::new(self.connection.typed(), self.pod, self.name)
     }
 
-    fn fault(self, error: ShellError) -> Fault {
+    pub(super) fn fault(self, error: ShellError) -> Fault {
         match error {
             ShellError::NotStarted(error) => {
                 Fault::api(format!("exec in pod {}", self.pod))(*error)

@@ -15,16 +15,30 @@ held=$new.held
 unpack() {
   # The copies of an earlier attempt may have filled the volume.
   rm -rf "$ETCD_DATA_DIR".restored-*.part "$ETCD_DATA_DIR".restored-*.snapshot "$ETCD_DATA_DIR".restored-*.held
-  rm -f "$scratch/inbox" "$scratch/snapshot" "$scratch/unzipped" "$scratch/checked"
+  rm -f "$scratch/inbox" "$scratch/snapshot" "$scratch/unzipped" "$scratch/checked" "$scratch/folder" "$scratch/offer"
   # If the volume has no room for the snapshot beside the data that are made of it, the node's disk holds it.
   snapshot=$1.snapshot
   free=$(df -B1 --output=avail "$(dirname "$ETCD_DATA_DIR")" | tail -n 1)
   if [ "$free" -lt $((2 * RESTORE_SIZE + 256000000)) ]; then snapshot=$scratch/snapshot; fi
+  # A pod beside a member also takes a finished data directory, which gets its name when it is checked.
+  if [ "${part:-all}" = unpack ]; then
+    mkdir "$1.part"
+    ln -s "$1.part" "$scratch/folder"
+    version=$(etcd --version | { read -r _ _ number && echo "$number"; }) || version=unknown
+    echo "$HOSTNAME $RESTORE_RUN $RESTORE_BUMP $version $ETCD_INITIAL_CLUSTER" >"$scratch/offer"
+  fi
   # Without a URL, the runbook writes to this link through pods/exec. It sends the last bytes only of a verified backup.
   : >"$snapshot"
   ln -s "$snapshot" "$scratch/inbox"
-  until [ -s /etc/restore/curl ] || [ "$(wc -c <"$snapshot")" -ge "$RESTORE_SIZE" ]; do sleep 1; done
-  rm "$scratch/inbox"
+  until [ -s /etc/restore/curl ] || [ -e "$1.part/data" ] || [ "$(wc -c <"$snapshot")" -ge "$RESTORE_SIZE" ]; do sleep 1; done
+  rm -f "$scratch/inbox" "$scratch/folder"
+  if [ -e "$1.part/data" ]; then
+    sync
+    mv "$1.part/data" "$1"
+    rm -rf "$snapshot" "$1.part"
+    return
+  fi
+  rm -rf "$1.part"
   if [ -s /etc/restore/curl ]; then
     # The URL is a secret: it must not be an argument.
     curl --config /etc/restore/curl --fail --silent --show-error --retry 5 --output "$snapshot"

@@ -1,52 +1,55 @@
 //! Sends a backup through the API server to the pods in which `restore_member.sh` waits for it.
+//!
+//! A preparer gets a finished data directory. Any other pod gets the snapshot, and runs `etcdutl`.
 
 use std::collections::BTreeMap;
-use std::io::{self, Write as _};
-use std::sync::Arc;
 
-use flate2::Compression;
-use flate2::write::GzEncoder;
-use futures_util::future::{join, join_all, try_join};
-use futures_util::stream::BoxStream;
-use futures_util::{StreamExt as _, TryFutureExt as _, stream};
+use futures_util::future::{join_all, try_join};
 use hcp_etcd::backup::Backup;
-use tokio::io::{AsyncReadExt as _, DuplexStream, copy, duplex, sink};
-use tokio::sync::mpsc;
-use tokio::task::spawn_blocking;
+use hcp_etcd::internal::data_directory::{ClusterSettings, DataDirectory};
+use hcp_etcd::internal::sender::{self, Encoding, Receiver};
+use hcp_etcd::kube::shell::ShellError;
+use tokio::io::{AsyncRead, AsyncReadExt as _, copy, duplex, sink};
 
 use super::connection::Connection;
 use super::exec::{BUFFER, Container};
 use crate::runbooks::data::effect::Outcome;
-use crate::runbooks::data::error::{Fault, RunbookError};
+use crate::runbooks::data::error::Fault;
 use crate::runbooks::data::timing::POLL_INTERVAL;
 use crate::runbooks::data::view::object::items;
 use crate::runbooks::data::view::workloads::RESTORE;
 
 const LOG_TARGET: &str = "hcp::runbooks::adapter::send";
 
-/// A link to the incomplete file. It leads nowhere unless the script waits.
+/// A link to the incomplete snapshot. It leads nowhere unless the script waits.
 const INBOX: &str = "/etc/restore-scratch/inbox";
+/// A link to the folder for a finished data directory.
+const FOLDER: &str = "/etc/restore-scratch/folder";
+/// The member and its arguments for `etcdutl`. The scripts of 0.1.4 and of etcd's own pods make no such offer.
+const OFFER: &str = "/etc/restore-scratch/offer";
 /// A mark that `gzip` has checked all bytes before the trailer. A restart of the container removes the mark.
 const UNZIPPED: &str = "/etc/restore-scratch/unzipped";
 /// The name that this mark gets once the store has verified the same bytes.
 const CHECKED: &str = "/etc/restore-scratch/checked";
 /// The size of the hash at the end of a snapshot, with which `etcdutl` checks all other bytes.
 const TRAILER: u64 = 32;
-/// The number of bytes that are compressed at once. Each piece starts a process in the pod.
-const PIECE: u64 = 4_000_000;
 
-/// The part of a file that a container lacks, and the form in which it can take that part.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+/// The data that a container lacks, and the form in which it can take them.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct Need {
-    from: u64,
-    is_packed: bool,
+    /// The number of the snapshot's bytes that have arrived.
+    snapshot_from: u64,
+    encoding: Encoding,
+    /// The cluster for a finished data directory, if the container takes one.
+    cluster: Option<ClusterSettings>,
 }
 
-impl Need {
-    /// Returns `true` if the checksums of `gzip` cover the file from its first byte.
-    const fn is_checked_whole(self) -> bool {
-        self.from == 0 && self.is_packed
-    }
+/// A container that waits.
+struct Recipient<'a> {
+    container: Container<'a>,
+    member: String,
+    /// The number of the database's bytes that have arrived.
+    database_from: u64,
 }
 
 pub(super) async fn to_pods(
@@ -54,73 +57,129 @@ pub(super) async fn to_pods(
     backup: &Backup,
     pods: &[String],
 ) -> Result<Outcome, Fault> {
-    let containers: Vec<_> =
-        pods.iter().map(|pod| Container { connection, pod, name: RESTORE }).collect();
-    let questions: Vec<_> =
-        containers.iter().map(|container| need_of(*container, backup)).collect();
+    let containers = pods.iter().map(|pod| Container { connection, pod, name: RESTORE });
+    let questions: Vec<_> = containers.map(|container| need_of(container, backup)).collect();
     // Pods with the same need share one download and one compression.
-    let (mut groups, mut failure) = (BTreeMap::<_, Vec<_>>::new(), None);
-    for (need, container) in join_all(questions).await.into_iter().zip(containers) {
-        match need {
-            Ok(Some(need)) => groups.entry(need).or_default().push(container),
+    let mut groups = BTreeMap::<_, Vec<_>>::new();
+    let mut failure = None;
+    for answer in join_all(questions).await {
+        match answer {
+            Ok(Some((need, recipient))) => groups.entry(need).or_default().push(recipient),
             Ok(None) => {}
             Err(fault) => failure = Some(fault),
         }
     }
     let transfers: Vec<_> =
-        groups.iter().map(|(need, group)| to_group(group, *need, backup)).collect();
+        groups.iter().map(|(need, group)| to_group(group, need, backup)).collect();
     join_all(transfers).await.into_iter().collect::<Result<(), _>>()?;
     failure.map_or(Ok(if groups.is_empty() { Outcome::Unchanged } else { Outcome::Changed }), Err)
 }
 
 /// Returns `None` if the container lacks no bytes.
-async fn need_of(container: Container<'_>, backup: &Backup) -> Result<Option<Need>, Fault> {
-    let arrived = match container.ask(&format!("if [ -e {INBOX} ]; then wc -c <{INBOX}; fi")).await
-    {
-        Ok(arrived) => arrived,
+async fn need_of<'a>(
+    container: Container<'a>,
+    backup: &Backup,
+) -> Result<Option<(Need, Recipient<'a>)>, Fault> {
+    let question = format!(
+        r#"if ! [ -e {INBOX} ] || [ -e {FOLDER}/data ]; then exit 0; fi
+wc -c <{INBOX}; echo "$({probe})"
+if [ -e {OFFER} ]; then WORK={FOLDER}; {arrived}; cat {OFFER}; fi"#,
+        probe = Encoding::PROBE,
+        arrived = DataDirectory::ARRIVED,
+    );
+    let answer = match container.ask(&question).await {
+        Ok(answer) => answer,
         Err(fault) => return if still_runs(container).await? { Err(fault) } else { Ok(None) },
     };
-    let Some(arrived) = arrived.parse::<u64>().ok().filter(|arrived| *arrived < backup.size) else {
-        return Ok(None);
-    };
+    let mut lines = answer.lines().map(str::trim);
+    let arrived = lines.next().and_then(|line| line.parse::<u64>().ok());
+    let Some(arrived) = arrived.filter(|arrived| *arrived < backup.size) else { return Ok(None) };
     tracing::info!(target: LOG_TARGET, pod = container.pod, arrived, size = backup.size, "sending the backup");
     let body = backup.size.saturating_sub(TRAILER);
-    let is_packed = arrived < body && !container.ask("command -v gzip || :").await?.is_empty();
-    Ok(Some(Need { from: arrived.min(body), is_packed }))
+    let probed = lines.next().filter(|_| arrived < body).unwrap_or_default();
+    let database_from = lines.next().and_then(|line| line.parse().ok()).unwrap_or(0);
+    // A snapshot that has begun to arrive is finished.
+    let offer = lines.next().filter(|_| arrived == 0).and_then(|line| read_offer(line, backup));
+    let (member, cluster) = offer.unzip();
+    let encoding = Encoding::of_probe(probed);
+    let need = Need { snapshot_from: arrived.min(body), encoding, cluster };
+    Ok(Some((need, Recipient { container, member: member.unwrap_or_default(), database_from })))
+}
+
+fn read_offer(line: &str, backup: &Backup) -> Option<(String, ClusterSettings)> {
+    let words: Vec<_> = line.split(' ').collect();
+    let [member, token, bump, etcd_version, initial_cluster] = words[..] else { return None };
+    let cluster = ClusterSettings {
+        initial_cluster: initial_cluster.to_owned(),
+        token: token.to_owned(),
+        revision: backup.revision.checked_add(bump.parse().ok()?)?,
+        etcd_version: etcd_version.to_owned(),
+    };
+    Some((member.to_owned(), cluster))
+}
+
+async fn to_group(group: &[Recipient<'_>], need: &Need, backup: &Backup) -> Result<(), Fault> {
+    if let Some(cluster) = &need.cluster {
+        let store = &group[0].container.connection.shared.store;
+        if let Some(directory) = Box::pin(DataDirectory::of_backup(store, backup, cluster)).await? {
+            return send_directory(group, need.encoding, &directory).await;
+        }
+        tracing::info!(
+            target: LOG_TARGET,
+            "the members run etcdutl, because the scratch directory is small, or their etcd or its settings are untested"
+        );
+    }
+    send_snapshot(group, need, backup).await
+}
+
+async fn send_directory(
+    group: &[Recipient<'_>],
+    encoding: Encoding,
+    directory: &DataDirectory,
+) -> Result<(), Fault> {
+    let from = group.iter().map(|recipient| recipient.database_from).min().unwrap_or(0);
+    let members = group.iter().map(|it| (it.container.shell(), it.member.as_str())).collect();
+    let prologue = format!("WORK=$(readlink {FOLDER}); DATA=$WORK");
+    let sent = directory.send(members, &prologue, (from, encoding), drop).await;
+    let sent = sent.map_err(|error| group[0].container.failed(error))?;
+    for (Recipient { container, .. }, result) in group.iter().zip(sent) {
+        // The end of the container can cut off the answer.
+        if let Err(error) = result
+            && still_runs(*container).await?
+        {
+            return Err(container.fault(error));
+        }
+    }
+    Ok(())
 }
 
 /// Sends the bytes that are missing. The failure of one container does not stop the others.
 ///
 /// The trailer goes only after the store has verified the whole backup. So `etcdutl` accepts
 /// nothing but this backup. After one whole compressed transfer, `etcdutl` skips its hash.
-async fn to_group(group: &[Container<'_>], need: Need, backup: &Backup) -> Result<(), Fault> {
+async fn send_snapshot(group: &[Recipient<'_>], need: &Need, backup: &Backup) -> Result<(), Fault> {
+    let containers: Vec<_> = group.iter().map(|recipient| recipient.container).collect();
+    let first = containers[0];
     let body = backup.size.saturating_sub(TRAILER);
-    let (queues, uploads): (Vec<_>, Vec<_>) = group
-        .iter()
-        .map(|container| {
-            let (queue, mut pieces) = mpsc::channel(1);
-            let pieces = stream::poll_fn(move |context| pieces.poll_recv(context)).boxed();
-            (queue, write(*container, INBOX, need, body, pieces))
-        })
-        .unzip();
-    let (first, (mut writer, reader)) = (group[0], duplex(BUFFER));
+    let part = FilePart { file: INBOX, from: need.snapshot_from, end: body };
+    let (mut writer, mut reader) = duplex(BUFFER);
     let reading =
         async move { Ok(first.connection.shared.store.copy_to(backup, &mut writer).await?) };
-    let dealing = deal(reader, need, body, queues).map_err(|error| first.failed(error));
-    let (dealt, uploaded) = join(try_join(reading, dealing), join_all(uploads)).await;
-    let trailer = match dealt {
-        Ok(((), trailer)) => trailer,
-        // The store has not failed, so an upload has the cause.
-        Err(Fault::Failed(error, side)) if !matches!(*error, RunbookError::Backup(_)) => {
-            return uploaded
-                .into_iter()
-                .collect::<Result<(), _>>()
-                .and(Err(Fault::Failed(error, side)));
+    let sending = async {
+        let failed = |error| first.failed(error);
+        copy(&mut (&mut reader).take(part.from), &mut sink()).await.map_err(failed)?;
+        let input = (&mut reader).take(body - part.from);
+        let mut sent = part.write(&containers, need.encoding, input).await?;
+        if sent.iter().all(Result::is_err) {
+            sent.swap_remove(0)?;
         }
-        Err(fault) => return Err(fault),
+        let mut trailer = Vec::new();
+        (&mut reader).take(TRAILER).read_to_end(&mut trailer).await.map_err(failed)?;
+        Ok::<_, Fault>((sent, trailer))
     };
+    let ((), (sent, trailer)) = try_join(reading, sending).await?;
     let mut result = Ok(());
-    for (container, upload) in group.iter().zip(uploaded) {
+    for (container, upload) in containers.iter().zip(sent) {
         result = result.and(match upload {
             Ok(()) => finish(*container, need, body, &trailer).await,
             failed => failed,
@@ -131,38 +190,14 @@ async fn to_group(group: &[Container<'_>], need: Need, backup: &Backup) -> Resul
 
 async fn finish(
     container: Container<'_>,
-    need: Need,
+    need: &Need,
     body: u64,
     trailer: &[u8],
 ) -> Result<(), Fault> {
-    if need.is_checked_whole() {
+    if need.encoding.checks_whole_file(need.snapshot_from) {
         container.ask(&format!("if [ -e {UNZIPPED} ]; then mv {UNZIPPED} {CHECKED}; fi")).await?;
     }
     write_at(container, INBOX, body, trailer).await
-}
-
-/// Gives each open queue the needed pieces of the first `body` bytes. Returns the trailer.
-async fn deal(
-    mut input: DuplexStream,
-    need: Need,
-    body: u64,
-    queues: Vec<mpsc::Sender<Arc<[u8]>>>,
-) -> io::Result<Vec<u8>> {
-    copy(&mut (&mut input).take(need.from), &mut sink()).await?;
-    let mut rest = input.take(body - need.from);
-    loop {
-        let mut piece = Vec::new();
-        if (&mut rest).take(PIECE).read_to_end(&mut piece).await? == 0 {
-            return rest.into_inner().take(TRAILER).read_to_end(&mut piece).await.map(|_| piece);
-        } else if need.is_packed {
-            piece = spawn_blocking(move || gzip(&piece)).await??;
-        }
-        let piece = Arc::<[u8]>::from(piece);
-        let sends: Vec<_> = queues.iter().map(|queue| queue.send(piece.clone())).collect();
-        if join_all(sends).await.iter().all(Result::is_err) {
-            return Err(io::ErrorKind::BrokenPipe.into());
-        }
-    }
 }
 
 /// Returns `false` if the script has just ended. The kubelet reports that a moment later.
@@ -185,42 +220,52 @@ async fn write_at(
     from: u64,
     bytes: &[u8],
 ) -> Result<(), Fault> {
-    let pieces = stream::iter([Arc::from(bytes)]).boxed();
-    write(container, file, Need { from, is_packed: false }, from + bytes.len() as u64, pieces).await
+    let part = FilePart { file, from, end: from + bytes.len() as u64 };
+    part.write(&[container], Encoding::Plain, bytes).await?.into_iter().collect()
 }
 
-/// Writes a part of a file. Each byte has its place, so the script of a killed process does no harm
-/// if it still runs.
-///
-/// The way through the API server is the slowest part, so the bytes go compressed if the image has
-/// `gzip`. Each piece follows a line with its length, and an empty line ends them.
-async fn write(
-    container: Container<'_>,
-    file: &str,
-    need: Need,
+/// A range of bytes in a file of the containers.
+#[derive(Clone, Copy)]
+struct FilePart<'a> {
+    file: &'a str,
+    from: u64,
     end: u64,
-    pieces: BoxStream<'_, Arc<[u8]>>,
-) -> Result<(), Fault> {
-    let start = need.from;
-    let unpack = if need.is_packed { "| gzip -dc" } else { "" };
-    let mark = if need.is_checked_whole() { format!(": >{UNZIPPED}") } else { String::new() };
-    // The script in the pod removes the link when the file is complete. Opening the file through
-    // a descriptor cannot create it again. The first `dd` only seeks, so that `gzip` writes directly.
-    // Descriptor 4 keeps the old output open, because containerd ends the input when the output closes.
-    let script = format!(
-        r#"exec 3<{file} 4>&1 1<>/dev/fd/3
-dd seek={start} count=0 oflag=seek_bytes conv=notrunc status=none
-while read -r length && [ -n "$length" ]; do dd bs=64K count="$length" iflag=count_bytes,fullblock status=none; done {unpack} || exit 1
+}
+
+impl FilePart<'_> {
+    /// Each byte has its place, so the script of a killed process does no harm if it still runs.
+    async fn write(
+        self,
+        containers: &[Container<'_>],
+        encoding: Encoding,
+        input: impl AsyncRead + Unpin + Send,
+    ) -> Result<Vec<Result<(), Fault>>, Fault> {
+        let Self { file, from, end } = self;
+        let decoder = encoding.decoder(end - from);
+        let mark =
+            if encoding.checks_whole_file(from) { format!(": >{UNZIPPED}") } else { String::new() };
+        // The script in the pod removes the link when the file is complete. Opening the file through
+        // a descriptor cannot create it again. The first `dd` only seeks, so that `gzip` writes directly.
+        // Descriptor 4 keeps the old output open, because containerd ends the input when the output closes.
+        let script = format!(
+            r#"exec 3<{file} 4>&1 1<>/dev/fd/3
+rm -rf {FOLDER}/part.*
+dd seek={from} count=0 oflag=seek_bytes conv=notrunc status=none
+{decoder} || exit 1
 ! [ "$(wc -c <{file})" -lt {end} ] || ! [ -f {file} ] || exit 1
 {mark}"#
-    );
-    let pieces = pieces.map(|piece| Ok([format!("{}\n", piece.len()).as_bytes(), &piece].concat()));
-    container.upload(&script, pieces.chain(stream::iter([Ok(b"\n".to_vec())])).boxed()).await
-}
-
-/// Level 1 has fixed Huffman codes, which are longer, and slower for `gzip` to decode.
-fn gzip(bytes: &[u8]) -> io::Result<Vec<u8>> {
-    let mut encoder = GzEncoder::new(Vec::new(), Compression::new(2));
-    encoder.write_all(bytes)?;
-    encoder.finish()
+        );
+        let receiver = |container: &Container<'_>| Receiver {
+            shell: container.shell(),
+            script: script.clone(),
+            preamble: Vec::new(),
+        };
+        let receivers = containers.iter().map(receiver).collect();
+        let sent = sender::send(input, encoding, receivers, drop).await;
+        let sent = sent.map_err(|error| containers[0].failed(error))?;
+        let explained = |(container, result): (&Container<'_>, Result<(), ShellError>)| {
+            result.map_err(|error| container.fault(error))
+        };
+        Ok(containers.iter().zip(sent).map(explained).collect())
+    }
 }

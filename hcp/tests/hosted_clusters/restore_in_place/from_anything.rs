@@ -1,5 +1,7 @@
 //! Restores without S3: from the last member, and from a file.
 
+use std::path::{Path, PathBuf};
+
 use futures_util::FutureExt as _;
 use hcp::etcd::backup::{Backup, BackupStore, ImportOptions, Moment, Recorder};
 use hcp::runbooks::{Delivery, MemberData, Plan, Request, RestoreChoices, RunOptions, Salvage};
@@ -13,7 +15,7 @@ use crate::requests::RequestExt as _;
 
 impl World {
     /// Returns the directory of a member's volume.
-    async fn volume(&self, member: &str) -> std::path::PathBuf {
+    pub(super) async fn volume(&self, member: &str) -> PathBuf {
         let claim = Api::<PersistentVolumeClaim>::namespaced(self.env.client(), NAMESPACE)
             .get(&format!("data-{member}"))
             .await
@@ -174,7 +176,25 @@ async fn a_packed_copy_of_a_database_is_restored_though_its_transfer_breaks() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
-async fn damage_in_the_first_part_of_a_resumed_transfer_is_noticed() {
+async fn damage_in_the_first_part_of_a_resumed_snapshot_is_noticed() {
+    // Without the trial, a restore takes the long way, on which the members run `etcdutl`.
+    let long_way = RunOptions::default().with_skip_trial(true);
+    damage_is_noticed(long_way, |file| file.extension() == Some("snapshot".as_ref())).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: cargo xtask test --all"]
+async fn damage_in_the_first_part_of_a_resumed_database_is_noticed() {
+    let is_arriving = |file: &Path| file.ends_with("db") && !file.ends_with("snap/db");
+    damage_is_noticed(RunOptions::default(), is_arriving).await;
+}
+
+fn files_below(folder: &Path) -> Vec<PathBuf> {
+    let paths = std::fs::read_dir(folder).into_iter().flatten().flatten().map(|it| it.path());
+    paths.flat_map(|path| if path.is_dir() { files_below(&path) } else { vec![path] }).collect()
+}
+
+async fn damage_is_noticed(options: RunOptions, is_arriving: fn(&Path) -> bool) {
     use std::os::unix::fs::FileExt as _;
 
     let mut world = Box::pin(World::new()).await;
@@ -191,15 +211,14 @@ async fn damage_in_the_first_part_of_a_resumed_transfer_is_noticed() {
     let test = async {
         let first_part = async {
             loop {
-                let files = std::fs::read_dir(&volume).unwrap().flatten().map(|file| file.path());
-                let mut parts = files.filter(|file| file.extension() == Some("snapshot".as_ref()));
+                let mut parts = files_below(&volume).into_iter().filter(|file| is_arriving(file));
                 if let Some(part) = parts.find(|part| part.metadata().unwrap().len() > 4096) {
                     return std::fs::File::options().write(true).open(part).unwrap();
                 }
                 tokio::time::sleep(std::time::Duration::from_millis(5)).await;
             }
         };
-        let plan = world.plan_from(&backup).await;
+        let plan = world.request_for(&backup).options(options).ready().await.unwrap();
         let part = tokio::select! {
             ended = plan.run(|progress| eprintln!("{progress}")) => unreachable!("{ended:?}"),
             part = first_part => part,
