@@ -139,7 +139,7 @@ async fn send_directory(
 ) -> Result<(), Fault> {
     let from = group.iter().map(|recipient| recipient.database_from).min().unwrap_or(0);
     let members = group.iter().map(|it| (it.container.shell(), it.member.as_str())).collect();
-    let prologue = format!("WORK=$(readlink {FOLDER}); DATA=$WORK");
+    let prologue = format!("WORK={FOLDER}; DATA=$WORK");
     let sent = directory.send(members, &prologue, (from, encoding), drop).await;
     let sent = sent.map_err(|error| group[0].container.failed(error))?;
     for (Recipient { container, .. }, result) in group.iter().zip(sent) {
