@@ -66,7 +66,7 @@ const OBSTACLES: &[(&str, Change)] = &[
         let later = "2026-01-02T00:00:00Z";
         let pair = json!({ "original": copy["cluster_id"], "copy": "1", "since": later, "is_declared": false });
         json_patch::merge(&mut copy, &json!({ "cluster_id": "1", "time": later, "file": "b.db", "copies_1": [pair] }));
-        run.source().backups.insert(0, serde_json::from_value(copy).unwrap());
+        run.source().backups.insert(0, from_value(copy).unwrap());
     }),
     ("foreign-backup", |run| run.source().backups[0].cluster = "clusters/other".into()),
     ("no-replicas", |run| run.source().workload(API_SERVER).replicas = 0),

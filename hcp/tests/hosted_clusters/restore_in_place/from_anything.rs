@@ -179,14 +179,15 @@ async fn a_packed_copy_of_a_database_is_restored_though_its_transfer_breaks() {
 async fn damage_in_the_first_part_of_a_resumed_snapshot_is_noticed() {
     // Without the trial, a restore takes the long way, on which the members run `etcdutl`.
     let long_way = RunOptions::default().with_skip_trial(true);
-    damage_is_noticed(long_way, |file| file.extension() == Some("snapshot".as_ref())).await;
+    Box::pin(damage_is_noticed(long_way, |file| file.extension() == Some("snapshot".as_ref())))
+        .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: cargo xtask test --all"]
 async fn damage_in_the_first_part_of_a_resumed_database_is_noticed() {
     let is_arriving = |file: &Path| file.ends_with("db") && !file.ends_with("snap/db");
-    damage_is_noticed(RunOptions::default(), is_arriving).await;
+    Box::pin(damage_is_noticed(RunOptions::default(), is_arriving)).await;
 }
 
 fn files_below(folder: &Path) -> Vec<PathBuf> {

@@ -19,6 +19,7 @@ subject! {
         remedy: "repair or remove that entry, or name a backup",
         next: [NameBackup],
     }
+    // Two clusters are backed up under one name, and the store cannot tell which is the production.
     BranchInDoubt { cause: String } = "branch-in-doubt" {
         place: "the store",
         problem: "{cause}",
