@@ -48,19 +48,6 @@ const SECTIONS: &[(&str, &str, &str)] = &[
     ("core::ReadRule", "Files: objects", "hcp-core/src/api/read_rule.rs"),
 ];
 
-/// The kinds whose ids appear without a message: in labels or in tables.
-const EXPLAINED: &[&str] = &[
-    "runtime::Reason",
-    "runtime::Severity",
-    "runtime::Part",
-    "runtime::Omission",
-    "runtime::Event",
-    "etcd::ClusterState",
-    "etcd::MemberState",
-    "etcd::Action",
-    "nodepool::State",
-];
-
 type Meanings = BTreeMap<String, String>;
 
 #[test]
@@ -69,12 +56,10 @@ fn each_id_is_listed_and_has_a_meaning() {
     let mut parts = vec![
         "# Reference of ids".to_owned(),
         "Findings, reasons and states have these ids in messages, in JSON and in the labels of \
-         metrics. An id [stays the same](COMPATIBILITY.md) in later releases. The tables explain the \
-         ids that can appear alone. Every other id comes with a message that explains the case, \
-         so its list only links to the definitions. The Events of commands are in [The command line](HCPCTL.md#events)."
+         metrics. An id [stays the same](COMPATIBILITY.md) in later releases. \
+         The Events of commands are in [The command line](HCPCTL.md#events)."
             .to_owned(),
     ];
-    let matrix = source("docs/FAULT-MATRIX.md");
     for (kind, heading, file) in SECTIONS {
         let meanings = match *kind {
             "runtime::Event" => {
@@ -87,22 +72,12 @@ fn each_id_is_listed_and_has_a_meaning() {
         ids.sort();
         ids.dedup();
         let mut rows = Vec::new();
-        let mut listed = Vec::new();
         for id in &ids {
             let meaning = meanings.get(id).filter(|text| text.contains(char::is_lowercase));
             assert!(meaning.is_some(), "{kind} {id} has no comment that says what it means");
-            if EXPLAINED.contains(kind) || (*kind == "etcd::Reason" && matrix.contains(id)) {
-                rows.push(row(&format!("`{id}`"), meaning.unwrap()));
-            } else {
-                listed.push(format!("`{id}`"));
-            }
+            rows.push(row(&format!("`{id}`"), meaning.unwrap()));
         }
-        parts.push(format!("## {heading}"));
-        parts.extend((!rows.is_empty()).then(|| table("id", rows.into_iter())));
-        parts.extend(
-            (!listed.is_empty())
-                .then(|| format!("{} ([definitions](../{file}))", listed.join(", "))),
-        );
+        parts.extend([format!("## {heading}"), table("id", rows.into_iter())]);
     }
     assert!(kinds.is_empty(), "add a section for {:?}", kinds.keys());
     assert_current("docs/REFERENCE-IDS.md", &parts);

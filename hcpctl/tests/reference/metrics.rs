@@ -3,7 +3,7 @@
 
 use regex::Regex;
 
-use super::{assert_current, row, source};
+use super::{assert_current, row, source, table};
 
 /// The heading, the prefix and the source file of each group.
 const SECTIONS: [(&str, &str, &str); 5] = [
@@ -47,6 +47,7 @@ fn each_metric_is_listed_with_its_labels() {
         parts.extend([format!("## {heading}"), table]);
         all.extend(metrics);
     }
+    parts.extend(["## Protectors".to_owned(), protector_metrics()]);
     // These lists come from real scrapes, so they show a mistake in the reading of the source.
     let released = RELEASED.map(source).concat();
     for (name, label) in released.lines().filter_map(|line| line.split_once('{')) {
@@ -56,6 +57,17 @@ fn each_metric_is_listed_with_its_labels() {
         assert!(label == "le" || all.iter().any(has_label), "{name} lacks {label}");
     }
     assert_current("docs/REFERENCE-METRICS.md", &parts);
+}
+
+/// `ProtectorMetrics` registers whole names, and builds its labels as lists.
+fn protector_metrics() -> String {
+    let source = source("hcp-etcd/src/backup/tasks/protector/metrics.rs");
+    let mut metrics = registered(&source, "");
+    metrics.sort_by(|one, other| one.name.cmp(&other.name));
+    let rows = metrics.iter().map(|metric| row(&format!("`{}`", &metric.name[1..]), &metric.help));
+    let introduction =
+        "`hcpctl etcd protect` has these gauges, and the metrics of etcd and of backups.";
+    format!("{introduction}\n\n{}", table("metric", rows))
 }
 
 /// Reads the statements of a file. A call takes its name and its help from texts, or from the
@@ -104,6 +116,9 @@ fn labels_of(rust: &str, file: &str) -> Vec<String> {
     let Some(labels) = first(r"Family<(\w+)", rust) else { return Vec::new() };
     // The metrics of etcd and of backups share labels.
     let files = [file, &source("hcp-etcd/src/metric_types.rs")].concat();
+    if files.contains(&format!("type {labels} = Vec<")) {
+        return Vec::new();
+    }
     all(
         r"(?m)^ +(?:\S+ )?(\w+): ",
         &first(&format!(r"struct {labels} \{{([^}}]*)"), &files).unwrap(),

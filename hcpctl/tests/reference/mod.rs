@@ -41,8 +41,7 @@ fn source(path: &str) -> String {
 fn page(all: &[Help]) -> Vec<String> {
     let mut parts = vec![
         "# Reference of hcpctl".to_owned(),
-        "This page lists all commands and flags, and explains the shared flags. For the meaning and \
-         the default of each other flag, and for examples, add `--help` to the command. \
+        "This page has the meaning and the default of each flag. For examples, add `--help` to a command. \
          [The command line](HCPCTL.md) has the rules for all commands."
             .to_owned(),
     ];
@@ -64,10 +63,13 @@ fn page(all: &[Help]) -> Vec<String> {
                 links.push(format!("[{heading}](#{})", heading.replace(' ', "-")));
             }
         }
-        let names: Vec<_> =
-            own.iter().map(|argument| format!("`{}`", name(argument))).chain(links).collect();
         parts.extend([format!("## {}", help.command), format!("{}.", escaped(&help.about))]);
-        parts.extend((!names.is_empty()).then(|| names.join(", ")));
+        if !own.is_empty() {
+            parts.push(arguments(own));
+        }
+        if !links.is_empty() {
+            parts.push(format!("The command takes the {}.", links.join(" and the ")));
+        }
     }
     parts
 }
