@@ -2,7 +2,6 @@
 //!
 //! `cargo run -p hcp-core --example skew -- 4.17.3 v1.29.5`
 
-// ANCHOR: check
 use std::error::Error;
 use std::io::{ErrorKind, Write};
 
@@ -17,7 +16,6 @@ fn check(control_plane: &str, nodes: &str, out: &mut impl Write) -> Result<bool,
     }
     Ok(report.is_allowed())
 }
-// ANCHOR_END: check
 
 pub(crate) fn sample(out: &mut impl Write) -> Result<(), Box<dyn Error>> {
     for nodes in ["v1.29.5+k3s1", "4.13.9", "4.18.1"] {

@@ -3,7 +3,6 @@
 //! `cargo run -p hcp-metrics --features layer --example layer -- 127.0.0.1:9100`
 #![expect(clippy::print_stdout, reason = "an example prints")]
 
-// ANCHOR: app
 use std::error::Error;
 
 use axum::{Router, routing::get};
@@ -23,7 +22,6 @@ async fn serve(address: std::net::SocketAddr) -> Result<(), Box<dyn Error>> {
     println!("serving http://{}/metrics", listener.local_addr()?);
     Ok(axum::serve(listener, app()?).await?)
 }
-// ANCHOR_END: app
 
 async fn scrape_once() -> Result<(), Box<dyn Error>> {
     use axum::http::Request;

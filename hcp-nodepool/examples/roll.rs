@@ -4,7 +4,6 @@
 //! `cargo run -p hcp-nodepool --features kube,kube/ring,kube/rustls-tls --example roll -- --drain-unless-kernel 6.12.9`
 #![expect(clippy::print_stdout, reason = "an example prints")]
 
-// ANCHOR: roll
 use std::error::Error;
 
 use hcp_nodepool::k8s_openapi::api::core::v1::Node;
@@ -19,7 +18,6 @@ async fn roll(wanted_kernel: &str) -> Result<(), Box<dyn Error>> {
     }
     Ok(())
 }
-// ANCHOR_END: roll
 
 const USAGE: &str =
     "usage: roll --drain-unless-kernel VERSION (drains the cluster of your kubeconfig)";

@@ -13,9 +13,8 @@ mod skew;
 
 use std::error::Error;
 use std::fs;
-use std::path::Path;
 
-use hcp_testkit::manual::Block;
+use hcp_testkit::manual::{Block, Page};
 
 use super::pages;
 
@@ -47,23 +46,31 @@ fn the_first_examples_print_what_the_pages_show() {
     }
 }
 
-/// For a missing anchor, mdBook shows an empty block without an error.
 #[test]
-fn each_included_part_of_an_example_exists() {
-    let mut found = 0;
-    for page in pages() {
-        for block in &page.blocks {
-            let Some(target) = block.code.trim().strip_prefix("{{#include ") else { continue };
-            let (file, anchor) = target.trim_end_matches('}').split_once(':').unwrap();
-            let is_linked = page.links.iter().any(|link| link.text == file);
-            assert!(is_linked, "{} must link to {file} for readers outside the book", page.path);
-            let path = Path::new("..").join(&page.path).with_file_name(file);
-            let source = fs::read_to_string(path).unwrap();
-            for mark in [format!("// ANCHOR: {anchor}\n"), format!("// ANCHOR_END: {anchor}\n")] {
-                assert!(source.contains(&mark), "{}: {file} lacks {mark}", page.path);
-            }
-            found += 1;
-        }
+fn each_pasted_program_is_part_of_the_example_that_its_page_links_to() {
+    for (page, example) in [
+        ("docs/SKEW.md", "../hcp-core/examples/skew.rs"),
+        ("docs/FILTER-METRICS.md", "../hcp-metrics/examples/layer.rs"),
+        ("docs/ROLL-PLAIN-NODES.md", "../hcp-nodepool/examples/roll.rs"),
+    ] {
+        let page = Page::read(page).unwrap();
+        assert!(
+            page.links.iter().any(|link| link.text == example),
+            "{} lacks {example}",
+            page.path
+        );
+        let source = fs::read_to_string(example).unwrap();
+        let text = fs::read_to_string(format!("../{}", page.path)).unwrap();
+        let pasted: Vec<_> = text.split("```rust,no_run\n").skip(1).collect();
+        assert_eq!(pasted.len(), 1, "{} must show one part of {example}", page.path);
+        let (code, _) = pasted[0].split_once("```").unwrap();
+        assert!(source.contains(code), "{} differs from {example}", page.path);
     }
-    assert!(found > 0, "no page includes an example");
+}
+
+#[test]
+fn no_page_needs_the_book_to_show_its_code() {
+    for page in pages() {
+        assert!(page.blocks.iter().all(|block| !block.code.contains("{{#")), "{}", page.path);
+    }
 }
