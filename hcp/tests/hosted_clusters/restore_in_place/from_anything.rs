@@ -196,6 +196,7 @@ fn files_below(folder: &Path) -> Vec<PathBuf> {
 }
 
 async fn damage_is_noticed(options: RunOptions, is_arriving: fn(&Path) -> bool) {
+    use std::hash::BuildHasher as _;
     use std::os::unix::fs::FileExt as _;
 
     let mut world = Box::pin(World::new()).await;
@@ -203,18 +204,29 @@ async fn damage_is_noticed(options: RunOptions, is_arriving: fn(&Path) -> bool) 
     let directory = tempfile::tempdir().unwrap();
     world.store = BackupStore::directory(directory.path()).unwrap();
     let mut etcd = world.etcd.client("etcd-0").await.unwrap();
-    for number in 0..60 {
-        etcd.put("large", vec![number; 1 << 20], None).await.unwrap();
+    // Bytes that compress well would all be on their way before the interruption.
+    let random = std::hash::RandomState::new();
+    let noise = (0..1_u32 << 17).flat_map(|index| random.hash_one(index).to_le_bytes());
+    let noise: Vec<u8> = noise.collect();
+    for _ in 0..60 {
+        etcd.put("large", noise.clone(), None).await.unwrap();
     }
     let backup = world.back_up().await;
-    let volume = world.volume("etcd-0").await;
+    let mut volumes = Vec::new();
+    for member in ["etcd-0", "etcd-1", "etcd-2"] {
+        volumes.push(world.volume(member).await);
+    }
 
     let test = async {
+        let begun_part = |volume: &PathBuf| {
+            let mut parts = files_below(volume).into_iter().filter(|file| is_arriving(file));
+            parts.find(|part| part.metadata().is_ok_and(|metadata| metadata.len() > 4096))
+        };
+        // If one member has nothing yet, the transfer begins again for all members.
         let first_part = async {
             loop {
-                let mut parts = files_below(&volume).into_iter().filter(|file| is_arriving(file));
-                if let Some(part) = parts.find(|part| part.metadata().unwrap().len() > 4096) {
-                    return std::fs::File::options().write(true).open(part).unwrap();
+                if let Some(parts) = volumes.iter().map(begun_part).collect::<Option<Vec<_>>>() {
+                    return std::fs::File::options().write(true).open(&parts[0]).unwrap();
                 }
                 tokio::time::sleep(std::time::Duration::from_millis(5)).await;
             }
@@ -225,6 +237,7 @@ async fn damage_is_noticed(options: RunOptions, is_arriving: fn(&Path) -> bool) 
             part = first_part => part,
         };
         crate::forget_the_dead(&world.env).await;
+        assert!(part.metadata().unwrap().len() < backup.size, "the transfer was not interrupted");
         // bbolt never reads the end of its first page, so only a hash can notice this change.
         part.write_all_at(b"damage", 4000).unwrap();
 
