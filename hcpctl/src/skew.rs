@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use anyhow::{Context as _, Result};
-use hcp::core::version::{ClusterVersions, SkewRule};
-use hcp::core::{Printable, Severity};
+use hcp::core::Printable;
+use hcp::core::version::{ClusterVersions, SkewVerdict};
 use serde_json::json;
 
 use crate::cluster::Kube;
@@ -33,7 +33,8 @@ impl Skew {
             ClusterVersions::from_files(&self.filename)?
         };
         let report = versions.check(self.to.as_deref());
-        let verdict = if report.is_allowed() { "allowed" } else { "refused" };
+        let status = versions.assess(self.to.as_deref());
+        let verdict = status.verdict;
         let text = [
             line("API servers", &versions.api_servers),
             line("kubelets", &versions.kubelets),
@@ -44,17 +45,18 @@ impl Skew {
             line("kubectl", &versions.kubectls),
             format!("{report}{verdict}"),
         ];
-        output.either(text.concat(), &json!({ "versions": versions, "report": report }))?;
-        let is_unchecked = report.findings.iter().any(|finding| {
-            finding.severity == Severity::Refusal
-                && matches!(
-                    finding.rule,
-                    SkewRule::ComponentMissing { .. }
-                        | SkewRule::VersionUnknown { .. }
-                        | SkewRule::InputConflict { .. }
-                )
+        let json = json!({
+            "versions": versions,
+            "report": report,
+            "verdict": verdict,
+            "minor_versions_behind": status.minor_versions_behind,
         });
-        Ok(if is_unchecked { Exit::Failed } else { self.strictness.judge(report.worst()) })
+        output.either(text.concat(), &json)?;
+        Ok(if verdict == SkewVerdict::Unknown {
+            Exit::Failed
+        } else {
+            self.strictness.judge(report.worst())
+        })
     }
 }
 

@@ -173,6 +173,45 @@ crate::rules! {
         } = "skew-input-skipped",
             "this part of the input was skipped: {cause}",
             "if it should show nodes, pods or versions, save it again with `-o json`";
+        /// Some control-plane nodes have an API server whose version was not seen.
+        ServersUnseen {
+            /// The names of these nodes.
+            nodes: String,
+        } = "skew-api-servers-unseen",
+            "the API servers of these control-plane nodes were not seen, and so not checked: {nodes}",
+            "give the output of `kubectl -n kube-system get pods -o json`, or check the version of \
+             each API server by hand";
+        /// kube-proxy has a newer minor version than the control plane.
+        ProxyAhead {
+            /// The version of kube-proxy.
+            proxy: String,
+            /// The version of the control plane.
+            control_plane: String,
+            /// The newest minor version that kube-proxy may have.
+            newest: String,
+        } = "skew-nodes-ahead",
+            "kube-proxy ({proxy}) is newer than the control plane ({control_plane})",
+            "upgrade the control plane first, or use kube-proxy {newest}";
+        /// kube-proxy is further behind than Kubernetes allows.
+        ProxyTooOld {
+            /// The version of kube-proxy.
+            proxy: String,
+            /// The version of the control plane.
+            control_plane: String,
+            /// The oldest minor version that kube-proxy may have.
+            oldest: String,
+        } = "skew-nodes-too-old",
+            "kube-proxy ({proxy}) is too old for a control plane of {control_plane}",
+            "bring kube-proxy to {oldest} or newer";
+        /// kube-proxy is allowed now, but not under the next minor version of the control plane.
+        ProxyAtLimit {
+            /// The version of kube-proxy.
+            proxy: String,
+            /// The version of the control plane.
+            control_plane: String,
+        } = "skew-at-limit",
+            "kube-proxy ({proxy}) is the oldest that a control plane of {control_plane} allows",
+            "upgrade kube-proxy before the control plane gets its next minor version";
     }
 }
 

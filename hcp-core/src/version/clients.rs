@@ -9,13 +9,13 @@ use super::component::Component;
 use crate::{Finding, JsonPath, Severity};
 
 /// Parts of the image names of cloud controller managers whose tags are versions of Kubernetes.
-/// Other providers count their own releases, some of them also as `v1.20.0`.
-const VERSIONED_AS_KUBERNETES: [&str; 5] = [
+/// Other providers count their own releases, some of them also as `v1.20.0`. RKE2 bundles a manager
+/// whose tag often has another minor version than its release.
+const VERSIONED_AS_KUBERNETES: [&str; 4] = [
     "provider-aws/",
     "azure-cloud-controller-manager",
     "openstack-cloud-controller-manager",
     "cloud-provider-vsphere",
-    "rke2-cloud-provider",
 ];
 
 /// The API servers that a client may reach.

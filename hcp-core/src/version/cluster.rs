@@ -1,26 +1,32 @@
 //! [`ClusterVersions`]: the versions of a whole cluster.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use serde::Serialize;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::check::SkewRule;
-use super::role::{Role, versions_in};
+use super::role::{Role, control_plane_node, versions_in};
 use crate::Finding;
 
-/// The versions of all components that the version skew policy of Kubernetes names.
+/// The versions of all components that the version skew policy of Kubernetes names. They fit into a
+/// custom resource.
 ///
 /// ```
-/// use hcp_core::version::ClusterVersions;
+/// use hcp_core::version::{ClusterVersions, SkewVerdict};
 ///
 /// let mut versions = ClusterVersions::default();
 /// versions.api_servers.insert("master-0".into(), "v1.31.2".into());
 /// versions.kubelets.insert("worker-0".into(), "v1.28.9".into());
-/// assert!(versions.check(None).is_allowed());
-/// assert!(!versions.check(Some("1.32")).is_allowed());
+/// assert_eq!(versions.check(None).verdict(), SkewVerdict::Allowed);
+///
+/// let status = versions.assess(Some("1.32"));
+/// assert_eq!((status.verdict, status.minor_versions_behind), (SkewVerdict::Refused, Some(3)));
 /// ```
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(description = "The versions of the components of a Kubernetes cluster.")]
+#[serde(default)]
 #[non_exhaustive]
 pub struct ClusterVersions {
     /// The version or the image of each API server, by its name.
@@ -28,7 +34,7 @@ pub struct ClusterVersions {
     /// The version of each kubelet, by its node.
     pub kubelets: BTreeMap<String, String>,
     /// The version or the image of each kube-proxy, by its node. A second version on one node has
-    /// the key `NODE (VERSION)`.
+    /// the key `NODE (VERSION)`, and the template of a `DaemonSet` has the key `DaemonSet NAME`.
     pub kube_proxies: BTreeMap<String, String>,
     /// The version or the image of each kube-scheduler, by its pod.
     pub schedulers: BTreeMap<String, String>,
@@ -38,15 +44,40 @@ pub struct ClusterVersions {
     pub cloud_controller_managers: BTreeMap<String, String>,
     /// The version of each kubectl, by any name.
     pub kubectls: BTreeMap<String, String>,
-    /// The conflicts in the input, and the parts that were skipped.
+    /// The nodes that run an API server, by their role.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    #[schemars(with = "Vec<String>")]
+    pub(super) control_plane_nodes: BTreeSet<String>,
+    /// The contradictions in the input. Stored versions must not lose them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) conflicts: Vec<VersionConflict>,
+    /// The parts of the input that were skipped.
     #[serde(skip)]
-    pub(super) input: Vec<Finding<SkewRule>>,
+    pub(super) skipped: Vec<Finding<SkewRule>>,
+}
+
+/// Two minor versions of one component.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub(super) struct VersionConflict {
+    place: String,
+    component: String,
+    first: String,
+    second: String,
+}
+
+impl VersionConflict {
+    pub(super) fn finding(&self) -> Finding<SkewRule> {
+        let Self { place, component, first, second } = self.clone();
+        let rule = SkewRule::InputConflict { component, first, second };
+        Finding::refusal(crate::JsonPath::root(), rule).of(place)
+    }
 }
 
 impl ClusterVersions {
-    /// Adds a Node, a Pod of `kube-system`, the output of `kubectl version -o json`, or the answer
+    /// Adds a Node, a Pod or `DaemonSet` of `kube-system`, the output of `kubectl version -o json`, or the answer
     /// of `/version`. Other objects have no version. An object replaces its earlier state.
     pub fn add(&mut self, object: &Value) {
+        self.control_plane_nodes.extend(control_plane_node(object).map(str::to_owned));
         for (role, name, version) in versions_in(object) {
             self.of_mut(role).insert(name, version.to_owned());
         }
@@ -88,6 +119,7 @@ impl ClusterVersions {
     pub(super) fn merge(&mut self, object: &Value, place: &dyn std::fmt::Display) {
         use super::component::Component;
 
+        self.control_plane_nodes.extend(control_plane_node(object).map(str::to_owned));
         let minor = |text: &str| Component::read(text).ok().map(|it| it.kubernetes_minor());
         // An unreadable image may hold a password.
         let shown =
@@ -104,9 +136,13 @@ impl ClusterVersions {
                 versions.insert(format!("{name} ({second})"), version.to_owned());
             } else {
                 let component = format!("{} {name}", role.name());
-                let rule = SkewRule::InputConflict { component, first: shown(first), second };
-                let finding = Finding::refusal(crate::JsonPath::root(), rule);
-                self.input.push(finding.of(place.to_string()));
+                let first = shown(first);
+                self.conflicts.push(VersionConflict {
+                    place: place.to_string(),
+                    component,
+                    first,
+                    second,
+                });
             }
         }
     }

@@ -4,64 +4,91 @@ use std::collections::BTreeMap;
 
 use super::check::{SkewRule, check_skew};
 use super::clients::{ApiServers, read_client, read_cloud_controller};
-use super::cluster::ClusterVersions;
+use super::cluster::{ClusterVersions, VersionConflict};
 use super::component::Component;
-use super::role::Role;
+use super::role::{DAEMON_SET, Role, is_bundled};
 use super::skew::oldest_kubelet;
 use crate::{Finding, JsonPath, Printable, Report, Severity};
 
 impl ClusterVersions {
     /// Checks the version skew policy of Kubernetes. With a `target`, it also checks that the API
-    /// servers may get that version next. A version that is needed and unknown is a refusal.
+    /// servers may get that version next. Each pair of known versions is judged. A version that is
+    /// needed and unknown is a refusal, which [`Report::verdict`] tells from a broken policy.
     pub fn check(&self, target: Option<&str>) -> Report<SkewRule> {
-        let mut findings = self.input.clone();
-        if findings.iter().any(|finding| finding.severity == Severity::Refusal) {
+        let mut findings = self.skipped.clone();
+        findings.extend(self.conflicts.iter().map(VersionConflict::finding));
+        if !self.conflicts.is_empty() {
             return findings.into();
         }
         let servers = known(Role::ApiServer, &self.api_servers, &mut findings);
         let kubelets = known(Role::Kubelet, &self.kubelets, &mut findings);
         let proxies = known(Role::KubeProxy, &self.kube_proxies, &mut findings);
+        let target = target.map(Component::read).transpose().unwrap_or_else(|cause| {
+            findings.push(Finding::refusal(JsonPath::root(), SkewRule::VersionUnknown { cause }));
+            None
+        });
         let minor = |server: &&Component| server.kubernetes_minor();
         let ends = servers.values().min_by_key(minor).zip(servers.values().max_by_key(minor));
-        let mut refuse = |rule| findings.push(Finding::refusal(JsonPath::root(), rule));
-        let Some((oldest, newest)) = ends.filter(|_| !self.kubelets.is_empty()) else {
-            refuse(SkewRule::ComponentMissing {
-                component: if ends.is_some() { "node" } else { "API server" },
-            });
-            return findings.into();
-        };
-        if newest.kubernetes_minor() > oldest.kubernetes_minor() + 1 {
-            refuse(SkewRule::ServersApart {
-                oldest: oldest.text.clone(),
-                newest: newest.text.clone(),
-            });
+        if let Some((oldest, newest)) = ends {
+            check_servers(oldest, newest, target.as_ref(), &mut findings);
         }
-        let mut planes = vec![oldest.text.clone(), newest.text.clone()];
-        let mut api_servers = ApiServers { by_name: &servers, oldest, newest };
-        let target = target.map(Component::read);
-        match &target {
-            Some(Err(cause)) => refuse(SkewRule::VersionUnknown { cause }),
-            Some(Ok(target)) => {
-                let reachable = newest.kubernetes_minor()..=oldest.kubernetes_minor() + 1;
-                if !reachable.contains(&target.kubernetes_minor()) {
-                    let next = target.name_of(oldest.kubernetes_minor() + 1);
-                    refuse(SkewRule::TargetOutOfReach { target: target.text.clone(), next });
-                }
-                planes.push(target.text.clone());
-                api_servers.newest = std::cmp::max_by_key(target, newest, minor);
-            }
-            None => {}
-        }
-        for (component, versions) in [("kubelet", &kubelets), ("kube-proxy", &proxies)] {
-            for (version, nodes) in grouped(versions.iter().map(|(node, it)| (*node, &*it.text))) {
+        let planes = ends.into_iter().flat_map(<[_; 2]>::from).chain(&target);
+        let planes: Vec<_> = planes.map(|plane| plane.text.as_str()).collect();
+        for (role, versions) in [(Role::Kubelet, &kubelets), (Role::KubeProxy, &proxies)] {
+            let texts = versions.iter().map(|(node, it)| (*node, &*it.text));
+            // A bundled kubelet cannot wait for the other servers, and is judged as its own server.
+            let is_server = |node: &str| servers.get(node).is_some_and(|it| is_bundled(&it.text));
+            for (version, nodes) in grouped(texts.filter(|(node, _)| !is_server(node))) {
                 let all = planes.iter().flat_map(|plane| check_skew(plane, version).findings);
-                let worst = all.max_by_key(|finding| finding.severity);
-                findings.extend(worst.map(|finding| finding.of(named(component, &nodes))));
+                let Some(mut worst) = all.max_by_key(|finding| finding.severity) else { continue };
+                if role == Role::KubeProxy {
+                    worst.rule = of_proxy(worst.rule);
+                }
+                findings.push(worst.of(named(role.name(), &nodes)));
             }
         }
         self.check_proxies(&proxies, &kubelets, &mut findings);
-        self.check_clients(&api_servers, &mut findings);
+        if let Some((oldest, newest)) = ends {
+            findings.extend(self.unseen_servers(&kubelets, target.as_ref()));
+            let newest = std::cmp::max_by_key(target.as_ref().unwrap_or(newest), newest, minor);
+            self.check_clients(&ApiServers { by_name: &servers, oldest, newest }, &mut findings);
+        }
+        if ends.is_none() || self.kubelets.is_empty() {
+            let component = if ends.is_some() { "node" } else { "API server" };
+            findings
+                .push(Finding::refusal(JsonPath::root(), SkewRule::ComponentMissing { component }));
+        }
         findings.into()
+    }
+
+    /// A client reaches only one of several API servers.
+    fn unseen_servers(
+        &self,
+        kubelets: &BTreeMap<&str, Component>,
+        target: Option<&Component>,
+    ) -> Option<Finding<SkewRule>> {
+        // The name of a static pod ends with the name of its node.
+        let is_seen = |node: &str| {
+            [node.to_owned(), format!("kube-apiserver-{node}")]
+                .iter()
+                .any(|name| self.api_servers.contains_key(name))
+        };
+        let nodes = self.control_plane_nodes.iter().map(String::as_str);
+        let unseen: Vec<_> = nodes.filter(|node| !is_seen(node)).collect();
+        if unseen.is_empty() || self.control_plane_nodes.len() == 1 {
+            return None;
+        }
+        // An API server is at least as new as the kubelet of its node.
+        let may_skip = |node: &&str| {
+            let pair = kubelets.get(node).zip(target);
+            pair.is_some_and(|(kubelet, target)| {
+                kubelet.kubernetes_minor() + 1 < target.kubernetes_minor()
+            })
+        };
+        let severity =
+            if unseen.iter().any(may_skip) { Severity::Warning } else { Severity::Notice };
+        let rule = SkewRule::ServersUnseen { nodes: unseen.join(", ") };
+        Some(Finding::new(severity, JsonPath::root(), rule))
     }
 
     fn check_proxies(
@@ -70,8 +97,17 @@ impl ClusterVersions {
         kubelets: &BTreeMap<&str, Component>,
         findings: &mut Vec<Finding<SkewRule>>,
     ) {
+        let without_pod =
+            || self.kubelets.keys().filter(|node| !self.kube_proxies.contains_key(*node));
+        let mut pairs = Vec::new();
         for (key, proxy) in proxies {
-            let node = key.split_once(" (").map_or(*key, |(node, _)| node);
+            if key.starts_with(DAEMON_SET) {
+                pairs.extend(without_pod().map(|node| (node.as_str(), proxy)));
+            } else {
+                pairs.push((key.split_once(" (").map_or(*key, |(node, _)| node), proxy));
+            }
+        }
+        for (node, proxy) in pairs {
             let Some(kubelet) = kubelets.get(node) else { continue };
             let minors = [proxy, kubelet].map(Component::kubernetes_minor);
             if minors[0].min(minors[1]) < oldest_kubelet(minors[0].max(minors[1])) {
@@ -84,9 +120,8 @@ impl ClusterVersions {
                 );
             }
         }
-        let count =
-            self.kubelets.keys().filter(|node| !self.kube_proxies.contains_key(*node)).count();
-        if count > 0 {
+        let count = without_pod().count();
+        if count > 0 && !self.kube_proxies.keys().any(|key| key.starts_with(DAEMON_SET)) {
             findings.push(Finding::notice(JsonPath::root(), SkewRule::ProxyUnknown { count }));
         }
     }
@@ -114,6 +149,42 @@ impl ClusterVersions {
             let rule = SkewRule::ComponentsUnseen { components: unseen.join(", ") };
             findings.push(Finding::notice(JsonPath::root(), rule));
         }
+    }
+}
+
+fn check_servers(
+    oldest: &Component,
+    newest: &Component,
+    target: Option<&Component>,
+    findings: &mut Vec<Finding<SkewRule>>,
+) {
+    let next = oldest.kubernetes_minor() + 1;
+    if newest.kubernetes_minor() > next {
+        let rule =
+            SkewRule::ServersApart { oldest: oldest.text.clone(), newest: newest.text.clone() };
+        findings.push(Finding::refusal(JsonPath::root(), rule));
+    }
+    let reachable = newest.kubernetes_minor()..=next;
+    if let Some(target) = target.filter(|target| !reachable.contains(&target.kubernetes_minor())) {
+        let rule =
+            SkewRule::TargetOutOfReach { target: target.text.clone(), next: target.name_of(next) };
+        findings.push(Finding::refusal(JsonPath::root(), rule));
+    }
+}
+
+/// Names kube-proxy instead of the nodes. The id stays the same.
+fn of_proxy(rule: SkewRule) -> SkewRule {
+    match rule {
+        SkewRule::NodesAhead { nodes, control_plane, newest } => {
+            SkewRule::ProxyAhead { proxy: nodes, control_plane, newest }
+        }
+        SkewRule::NodesTooOld { nodes, control_plane, oldest } => {
+            SkewRule::ProxyTooOld { proxy: nodes, control_plane, oldest }
+        }
+        SkewRule::AtLimit { nodes, control_plane } => {
+            SkewRule::ProxyAtLimit { proxy: nodes, control_plane }
+        }
+        other => other,
     }
 }
 

@@ -2,6 +2,8 @@
 
 use serde_json::{Value, json};
 
+use super::role::NODE_ROLE;
+
 /// The beginnings of lines that a terminal or a ticket has around the versions.
 const NOISE: [&str; 7] = [
     "$ ",
@@ -122,7 +124,12 @@ impl KubectlText {
         self.table = table;
         if let Some(column) = column {
             let status = json!({ "nodeInfo": { "kubeletVersion": cells.get(column) } });
-            let node = json!({ "kind": "Node", "metadata": { "name": name }, "status": status });
+            // `AGE` stands between the roles and the version.
+            let roles = column.checked_sub(2).and_then(|column| cells.get(column));
+            let roles = roles.into_iter().flat_map(|roles| roles.split(','));
+            let labels: Value = roles.map(|role| (format!("{NODE_ROLE}{role}"), "")).collect();
+            let metadata = json!({ "name": name, "labels": labels });
+            let node = json!({ "kind": "Node", "metadata": metadata, "status": status });
             self.objects.push((number, node));
         }
         true

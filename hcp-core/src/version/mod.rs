@@ -18,6 +18,8 @@ mod role;
 #[cfg(all(feature = "api", feature = "yaml"))]
 mod saved;
 mod skew;
+#[cfg(feature = "api")]
+mod verdict;
 
 pub use check::{SkewRule, check_skew};
 #[cfg(feature = "api")]
@@ -26,3 +28,5 @@ pub use error::VersionError;
 pub use minor::Minor;
 pub use release_version::ReleaseVersion;
 pub use skew::SkewPolicy;
+#[cfg(feature = "api")]
+pub use verdict::{SkewFinding, SkewStatus, SkewVerdict};

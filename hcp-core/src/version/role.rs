@@ -2,6 +2,11 @@
 
 use serde_json::Value;
 
+/// The beginning of the name of a kube-proxy that a `DaemonSet` runs on all nodes.
+pub(super) const DAEMON_SET: &str = "DaemonSet ";
+/// The beginning of the label of a node's role.
+pub(super) const NODE_ROLE: &str = "node-role.kubernetes.io/";
+
 /// A component of the version skew policy of Kubernetes.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Role {
@@ -38,6 +43,14 @@ impl Role {
     }
 }
 
+/// Returns the name of a Node that has the role of an API server.
+pub(super) fn control_plane_node(object: &Value) -> Option<&str> {
+    let metadata = &object["metadata"];
+    let has_role = |role: &str| metadata["labels"].get(format!("{NODE_ROLE}{role}")).is_some();
+    let is_server = ["control-plane", "controlplane", "master"].into_iter().any(has_role);
+    metadata["name"].as_str().filter(|_| object["kind"] == "Node" && is_server)
+}
+
 /// Returns the role, the name, and the version or image of each component in an object.
 pub(super) fn versions_in(object: &Value) -> Vec<(Role, String, &str)> {
     let text = |pointer: &str| object.pointer(pointer).and_then(Value::as_str);
@@ -52,6 +65,15 @@ pub(super) fn versions_in(object: &Value) -> Vec<(Role, String, &str)> {
     if object["kind"] == "Node" {
         let version = text("/status/nodeInfo/kubeletVersion").unwrap_or_default();
         found.push((Role::Kubelet, name.to_owned(), version));
+        if is_bundled(version) && control_plane_node(object).is_some() {
+            found.push((Role::ApiServer, name.to_owned(), version));
+        }
+    } else if object["kind"] == "DaemonSet" && text("/metadata/namespace") == Some("kube-system") {
+        let containers = object["spec"]["template"]["spec"]["containers"].as_array();
+        for container in containers.into_iter().flatten().filter(|it| it["name"] == "kube-proxy") {
+            let image = container["image"].as_str().unwrap_or_default();
+            found.push((Role::KubeProxy, format!("{DAEMON_SET}{name}"), image));
+        }
     } else if object["kind"] == "Pod"
         // Other namespaces may have the API servers of hosted clusters.
         && text("/metadata/namespace") == Some("kube-system")
@@ -65,4 +87,9 @@ pub(super) fn versions_in(object: &Value) -> Vec<(Role, String, &str)> {
         }));
     }
     found
+}
+
+/// In k3s and RKE2, one release has the kubelet and the API server of a node.
+pub(super) fn is_bundled(version: &str) -> bool {
+    ["+k3s", "+rke2"].iter().any(|suffix| version.contains(suffix))
 }

@@ -12,7 +12,7 @@ use crate::{Finding, JsonPath, Severity};
 
 impl ClusterVersions {
     /// Reads files, directories, and standard input for `-`, with the output of `kubectl version`,
-    /// `kubectl get nodes`, `kubectl get pods -o json`, `kubectl cluster-info dump` or `/version`.
+    /// `kubectl get nodes`, `kubectl get pods,daemonsets -o json`, `kubectl cluster-info dump` or `/version`.
     ///
     /// [`Self::check`] names the parts that were not understood, and refuses files that
     /// contradict each other.
@@ -79,7 +79,7 @@ impl ClusterVersions {
         for object in document.objects() {
             let object = object?;
             let has_answer = object.get("serverVersion").is_some() && !has_version;
-            if has_answer || ["Node", "Pod"].contains(&object.kind()) {
+            if has_answer || ["DaemonSet", "Node", "Pod"].contains(&object.kind()) {
                 self.merge(&object.to_json_lossy(), &object.place());
             } else if object.kind().is_empty() && object.get("items").is_some() {
                 // kubectl writes `kind` after `items`, so this list has lost its end.
@@ -99,7 +99,7 @@ impl ClusterVersions {
 
     fn skip(&mut self, severity: Severity, place: &Place, cause: &str) {
         let rule = SkewRule::InputSkipped { cause: cause.to_owned() };
-        self.input.push(Finding::new(severity, JsonPath::root(), rule).of(place.to_string()));
+        self.skipped.push(Finding::new(severity, JsonPath::root(), rule).of(place.to_string()));
     }
 }
 

@@ -4,7 +4,7 @@
 use std::fs;
 
 use hcp_core::input::InputError;
-use hcp_core::version::ClusterVersions;
+use hcp_core::version::{ClusterVersions, SkewVerdict};
 use hcp_core::{Rule as _, Severity};
 use serde_json::json;
 
@@ -60,6 +60,73 @@ fn the_middle_of_an_upgrade_with_kubeadm_is_not_refused() {
         pod("kube-apiserver", node, image) + &pod("kube-scheduler", node, image)
     });
     assert_eq!(found(&(pods.concat() + HEALTHY), None), "warning skew-controller-ahead");
+}
+
+#[test]
+fn each_server_of_k3s_and_rke2_is_an_api_server() {
+    for (suffix, expected) in [
+        ("+k3s1", "refusal skew-target-out-of-reach"),
+        ("+rke2r1", "refusal skew-target-out-of-reach"),
+        ("", "warning skew-api-servers-unseen"),
+    ] {
+        let text = format!(
+            "Server Version: v1.31.4{suffix}\n\
+             a Ready control-plane,etcd,master 1d v1.31.4{suffix}\n\
+             b Ready control-plane,etcd,master 1d v1.30.6{suffix}\n"
+        );
+        assert_eq!(found(&text, Some("1.32")), expected);
+        assert_eq!(found(&text, None), "");
+        let only_etcd = text.replace("b Ready control-plane,etcd,master", "b Ready etcd");
+        assert_eq!(found(&only_etcd, Some("1.32")), "");
+    }
+}
+
+#[test]
+fn the_cloud_controller_that_rke2_bundles_is_not_refused() {
+    let image = "rancher/rke2-cloud-provider:v1.29.3-build20240515";
+    assert_eq!(found(&(pod("cloud-controller-manager", "a", image) + HEALTHY), None), "");
+}
+
+#[test]
+fn each_known_pair_is_judged_before_the_missing_components_are_named() {
+    let versions = "Client Version: v1.26.0\nServer Version: v1.23.1\n";
+    assert_eq!(found(versions, None), "warning skew-kubectl-apart, refusal skew-component-missing");
+    assert_eq!(
+        found("a Ready <none> 1d v1.27.1\n", Some("1.32")),
+        "refusal skew-nodes-too-old, refusal skew-component-missing"
+    );
+}
+
+#[test]
+fn an_old_kube_proxy_is_named_in_its_remedy_also_as_a_daemon_set() {
+    let image = "k8s/kube-proxy:v1.26.1";
+    let spec = json!({ "containers": [{ "name": "kube-proxy", "image": image }] });
+    let metadata = json!({ "name": "kube-proxy", "namespace": "kube-system" });
+    let set = json!({ "kind": "DaemonSet", "metadata": metadata, "spec": { "template": { "spec": spec } } });
+    for proxy in [pod("kube-proxy", "a", image), format!("{set}\n")] {
+        let text = proxy + HEALTHY;
+        assert_eq!(found(&text, None), "refusal skew-nodes-too-old, refusal skew-kube-proxy-apart");
+        let report = read(text).unwrap().check(None).to_string();
+        assert!(report.contains("bring kube-proxy to 1.28 or newer"), "{report}");
+        assert!(!report.contains("skew-kube-proxy-unknown"), "{report}");
+    }
+}
+
+#[test]
+fn stored_versions_give_the_same_status() {
+    let other_cluster = "a Ready <none> 1d v1.29.1\n";
+    for (text, verdict, behind) in [
+        (HEALTHY.to_owned(), SkewVerdict::Allowed, Some(1)),
+        (HEALTHY.replace("v1.30.1", "v1.26.0") + "b Ready <none> 1d\n", SkewVerdict::Refused, None),
+        ("Server Version: v1.31.2\n".to_owned(), SkewVerdict::Unknown, None),
+        ([HEALTHY, other_cluster].concat(), SkewVerdict::Unknown, Some(1)),
+    ] {
+        let versions = read(&text).unwrap();
+        let status = versions.assess(None);
+        assert_eq!((status.verdict, status.minor_versions_behind), (verdict, behind), "{text}");
+        let stored: ClusterVersions = serde_json::from_value(json!(versions)).unwrap();
+        assert_eq!(stored.assess(None), serde_json::from_value(json!(status)).unwrap());
+    }
 }
 
 #[test]

@@ -168,6 +168,7 @@ fn rollout_rules() -> Vec<String> {
         RolloutRule::VolumesAttached { node: text(), volumes: Vec::new(), until: since },
         RolloutRule::UpdateRepeated { node: text() },
         RolloutRule::OtherReplica,
+        RolloutRule::LastReadyPod { node: text(), workload: text(), until: since },
         RolloutRule::DrainHopeless { node: text(), budget: text() },
         RolloutRule::DrainPostponed { node: text(), cause: text(), until: since },
         RolloutRule::WorkloadDown { workload: text(), pods: Vec::new(), is_awaited: true },
