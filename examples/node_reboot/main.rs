@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::StreamExt as _;
-use hcp_nodepool::jiff::{SignedDuration, Timestamp};
+use hcp_nodepool::jiff::Timestamp;
 use hcp_nodepool::kube::{ControllerError, NodeRollout};
 use hcp_nodepool::rollout::Strategy;
 use k8s_openapi::api::core::v1::Node;
@@ -53,7 +53,7 @@ async fn reconcile(job: Arc<Reboot>, cx: Arc<Context>) -> Result<Action, Control
     let mut rollout = NodeRollout::new(cx.client.clone(), cx.client.default_namespace(), &name)
         .with_strategy(job.spec.strategy.clone())
         .with_protected_pods(hcp_nodepool::drain::is_bare)
-        .with_repeat_after(SignedDuration::from_mins(3));
+        .with_lost_update_timeout(Duration::from_secs(180));
     if job.metadata.deletion_timestamp.is_some() {
         println!("{name} is called off; may still reboot: {:?}", rollout.call_off().await?);
         hold(&jobs, &job, false).await.map_err(ControllerError::api("remove the finalizer"))?;

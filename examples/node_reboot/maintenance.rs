@@ -6,10 +6,13 @@ use std::time::Duration;
 
 use futures_util::StreamExt as _;
 use hcp_nodepool::jiff::{SignedDuration, Timestamp};
+use hcp_nodepool::k8s_openapi::api::core::v1::Node;
 use hcp_nodepool::kube::{ControllerError, DrainOutcome, DrainPhase, DrainReason, NodeDrain};
 use kube::api::{Api, Patch, PatchParams};
+use kube::runtime::controller::Error::ObjectNotFound;
 use kube::runtime::controller::{Action, Controller};
 use kube::runtime::finalizer::{self, Event, finalizer};
+use kube::runtime::reflector::ObjectRef;
 use kube::{Client, CustomResource, CustomResourceExt as _, ResourceExt as _};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -71,8 +74,16 @@ fn decide(spec: &MaintenanceSpec, drain: DrainOutcome) -> (MaintenanceStatus, Ac
     let has_only_volumes =
         drain.phase == DrainPhase::Incomplete && drain.reason == Some(DrainReason::VolumesAttached);
     let ready = drain.is_drained() || (has_only_volumes && spec.ignore_volumes);
-    let action = drain.again_after().map_or_else(Action::await_change, Action::requeue);
+    // A person may lift the cordon, or add the missing node, so no outcome is the last.
+    let action = Action::requeue(drain.recheck_after());
     (MaintenanceStatus { ready, drain }, action)
+}
+
+/// Reconciles at once when somebody uncordons a node.
+#[expect(clippy::needless_pass_by_value, reason = "`watches` gives the node away")]
+fn of_open_node(node: Node) -> Option<ObjectRef<Maintenance>> {
+    let is_cordoned = node.spec.as_ref().is_some_and(|spec| spec.unschedulable == Some(true));
+    (!is_cordoned).then(|| ObjectRef::new(&node.name_any()))
 }
 
 #[tokio::main]
@@ -83,13 +94,18 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         "run" => {
             let client = Client::try_default().await?;
             let jobs = Api::all(client.clone());
+            let nodes = Api::<Node>::all(client.clone());
             let drain =
                 NodeDrain::plain(client, OWNER).with_protected_pods(hcp_nodepool::drain::is_bare);
             let cx = Arc::new(Context { jobs: jobs.clone(), drain });
             Controller::new(jobs, kube::runtime::watcher::Config::default())
+                .watches(nodes, kube::runtime::watcher::Config::default(), of_open_node)
                 .shutdown_on_signal()
                 .run(reconcile, |_, _, _| Action::requeue(Duration::from_secs(3)), cx)
-                .filter_map(async |result| result.err())
+                // Most nodes have no `Maintenance`.
+                .filter_map(async |result| {
+                    result.err().filter(|error| !matches!(error, ObjectNotFound(_)))
+                })
                 .for_each(async |error| eprintln!("{error:?}"))
                 .await;
         }
@@ -119,7 +135,7 @@ mod tests {
             let (status, action) =
                 decide(&MaintenanceSpec { deadline_minutes: 30, ignore_volumes }, outcome);
             assert_eq!(status.ready, is_ready, "{status:?}");
-            assert_eq!(action == Action::await_change(), phase != InProgress);
+            assert_ne!(action, Action::await_change());
         }
     }
 }

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use hcp_core::Printable;
 use hcp_core::schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use hcp_core::{Printable, redact};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
@@ -22,6 +22,9 @@ pub const DRAIN_LABEL: &str = "cluster.x-k8s.io/drain";
 /// Source: `KubeVirt`, `docs/handling-eviction-requests.md`.
 const VIRTUAL_MACHINE: (&str, &str) = ("kubevirt.io", "virt-launcher");
 
+/// The number of characters that are quoted from an answer of Kubernetes.
+pub(crate) const QUOTED: usize = 400;
+
 /// Pods of this priority and above are system pods, such as DNS. They leave a node last.
 const SYSTEM_PRIORITY: i32 = 2_000_000_000;
 
@@ -30,6 +33,10 @@ const SYSTEM_WAIT: SignedDuration = SignedDuration::from_mins(15);
 
 /// A pod that still exists this long after its grace period is lost if the node does not respond.
 const GONE_AFTER: SignedDuration = SignedDuration::from_mins(5);
+
+/// The time that a deletion needs beyond the grace period: two turns of a drain, and the kubelet's report.
+#[cfg(feature = "kube")]
+const DELETION: SignedDuration = SignedDuration::from_secs(10);
 
 /// The state of a drain, and the next step for each pod. Made by [`plan`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -78,9 +85,12 @@ pub struct PodStep {
     /// The step for the pod.
     #[schemars(schema_with = "step_schema")]
     pub step: Step,
-    /// The words with which an admission webhook or policy has denied the last eviction.
+    /// The words with which an admission webhook, a policy or a throttling API server has denied the last eviction.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub denial: Option<String>,
+    /// The status of the `PodDisruptionBudget` that blocks the pod: its error, or its numbers of pods.
+    #[serde(default, rename = "budgetStatus", skip_serializing_if = "Option::is_none")]
+    pub budget_status: Option<String>,
 }
 
 /// A step for a pod during a drain.
@@ -104,6 +114,8 @@ pub enum Step {
     Protected,
     /// Wait: the pod keeps running, because another pod cannot leave yet.
     Held,
+    /// Delete the pod now, despite its budget, because the forced end is near. Only a host can ask for this step.
+    Delete,
 }
 
 /// The reason why a pod does not have to leave.
@@ -161,7 +173,10 @@ fn step_schema(_: &mut SchemaGenerator) -> Schema {
 ///
 /// assert_eq!(drain.state, DrainState::Waiting);
 /// assert_eq!(drain.evictions().count(), 0);
-/// assert_eq!(drain.to_string(), "waits for shop/db-0 (PodDisruptionBudget db allows no disruption)");
+/// assert_eq!(
+///     drain.to_string(),
+///     "waits for shop/db-0 (PodDisruptionBudget db allows no disruption) (1 of its 1 pods are healthy, and 1 must be)",
+/// );
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 #[must_use]
@@ -215,7 +230,9 @@ pub(crate) fn plan_with<'a>(
         let ObjectMeta { namespace, name, uid, .. } = &pod.metadata;
         let [namespace, name, uid] =
             [namespace, name, uid].map(|text| text.clone().unwrap_or_default());
-        steps.push(PodStep { namespace, name, uid, step, denial: None });
+        let budget_status =
+            matches!(step, Step::Blocked(_)).then(|| budgets.status_for(pod)).flatten();
+        steps.push(PodStep { namespace, name, uid, step, denial: None, budget_status });
     }
     let timeout = timeout.filter(|_| steps.iter().all(|pod| pod.step != Step::Protected));
     let ends = timeout.and_then(|timeout| started.checked_add(timeout).ok());
@@ -266,8 +283,29 @@ impl Drain {
 
     /// The pods that have to leave and cannot be evicted now.
     pub fn blockers(&self) -> impl Iterator<Item = &PodStep> {
-        let waits = |pod: &&PodStep| !matches!(pod.step, Step::Evict | Step::Skip(_));
+        let waits =
+            |pod: &&PodStep| !matches!(pod.step, Step::Evict | Step::Delete | Step::Skip(_));
         self.pods.iter().filter(move |pod| waits(pod) || pod.denial.is_some())
+    }
+
+    /// Chooses the deletion for each pod that needs the rest of the timeout for its shutdown. Evictions
+    /// get at least half of the timeout. `grace` replaces the grace period of each pod, in seconds.
+    #[cfg(feature = "kube")]
+    pub(crate) fn delete_before_end(&mut self, pods: &[Pod], grace: Option<i64>, now: Timestamp) {
+        let Some(ends) = self.ends else { return };
+        let left = ends.duration_since(now);
+        if left > ends.duration_since(self.started) / 2 {
+            return;
+        }
+        for planned in &mut self.pods {
+            let pod = pods.iter().find(|pod| pod.metadata.uid.as_ref() == Some(&planned.uid));
+            let own = pod.and_then(|pod| pod.spec.as_ref()?.termination_grace_period_seconds);
+            let shutdown = SignedDuration::from_secs(grace.or(own).unwrap_or_default());
+            let is_staying = matches!(planned.step, Step::Skip(_) | Step::Terminating);
+            if !is_staying && left <= shutdown.saturating_add(DELETION) {
+                planned.step = Step::Delete;
+            }
+        }
     }
 
     /// Returns the namespace and name of each pod with such a step.
@@ -357,15 +395,31 @@ pub(crate) struct Budgets<'a>(Vec<(&'a PodDisruptionBudget, i32)>);
 impl<'a> Budgets<'a> {
     pub(crate) fn new(budgets: &'a [PodDisruptionBudget]) -> Self {
         let row = |budget: &'a PodDisruptionBudget| {
-            let status = budget.status.as_ref();
-            // The API server refuses evictions until the controller has seen the latest change.
-            let current = status.and_then(|it| it.observed_generation).unwrap_or_default()
-                >= budget.metadata.generation.unwrap_or_default();
-            let allowed =
-                status.filter(|_| current).map_or(0, |status| count(status.disruptions_allowed));
-            (budget, allowed)
+            let status = budget.status.as_ref().filter(|_| is_counted(budget));
+            (budget, status.map_or(0, |status| count(status.disruptions_allowed)))
         };
         Self(budgets.iter().map(row).collect())
+    }
+
+    /// Quotes the status of the only budget of a pod.
+    fn status_for(&self, pod: &Pod) -> Option<String> {
+        let mut matching = self.0.iter().filter(|(budget, _)| covers(budget, pod));
+        let (budget, _) = matching.next().filter(|_| matching.next().is_none())?;
+        // After a failure, the controller leaves `observedGeneration` as it was.
+        let mut conditions = budget.status.iter().flat_map(|status| &status.conditions).flatten();
+        if let Some(failure) = conditions.find(|condition| condition.reason == "SyncFailed") {
+            let message: String = redact::text(&failure.message).chars().take(QUOTED).collect();
+            return Some(format!("Kubernetes cannot compute the budget: SyncFailed: {message}"));
+        }
+        let Some(status) = budget.status.as_ref().filter(|_| is_counted(budget)) else {
+            return Some("the disruption controller has not processed this budget yet".to_owned());
+        };
+        let healthy = count(status.current_healthy);
+        let expected = count(status.expected_pods);
+        let desired = count(status.desired_healthy);
+        // Otherwise, other evictions have used up the budget, and its numbers would mislead.
+        (healthy <= desired)
+            .then(|| format!("{healthy} of its {expected} pods are healthy, and {desired} must be"))
     }
 
     /// Decides as the API server does for an eviction.
@@ -389,6 +443,12 @@ impl<'a> Budgets<'a> {
             several => Step::Blocked(several.iter().map(|(budget, _)| name(budget)).collect()),
         }
     }
+}
+
+/// The API server refuses evictions until the controller has seen the latest change of a budget.
+fn is_counted(budget: &PodDisruptionBudget) -> bool {
+    let observed = budget.status.as_ref().and_then(|status| status.observed_generation);
+    observed.unwrap_or_default() >= budget.metadata.generation.unwrap_or_default()
 }
 
 /// Returns `true` if the budget applies to the pod.
@@ -439,8 +499,8 @@ impl fmt::Display for Drain {
         for (place, pod) in blocked.iter().take(MOST).enumerate() {
             let comma = if place == 0 { "" } else { ", " };
             write!(f, "{comma}{}/{}{}", pod.namespace, pod.name, pod.step)?;
-            if let Some(denial) = &pod.denial {
-                write!(f, " ({})", Printable::new(denial))?;
+            for answer in pod.budget_status.iter().chain(&pod.denial) {
+                write!(f, " ({})", Printable::new(answer))?;
             }
         }
         match blocked.len().saturating_sub(MOST) {
@@ -456,6 +516,7 @@ impl fmt::Display for Step {
         match self {
             Self::Evict | Self::Skip(_) => Ok(()),
             Self::Terminating => f.write_str(" (being deleted)"),
+            Self::Delete => f.write_str(" (deleted without an eviction, before the forced end)"),
             Self::RunsToItsEnd => write!(f, " (labelled {DRAIN_LABEL}=wait-completed)"),
             Self::Protected => f.write_str(" (protected: move or delete it yourself)"),
             Self::Held => f.write_str(" (keeps running until the blocked pods can leave)"),

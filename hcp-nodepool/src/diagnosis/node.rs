@@ -102,7 +102,12 @@ fn blockers(
                 Some(Cause::PodTerminating { pod, finalizers: object.finalizers().to_vec() })
             }
             Step::RunsToItsEnd => Some(Cause::PodCompleting { pod }),
-            Step::Evict | Step::AfterOthers | Step::Held | Step::Protected | Step::Skip(_) => None,
+            Step::Evict
+            | Step::Delete
+            | Step::AfterOthers
+            | Step::Held
+            | Step::Protected
+            | Step::Skip(_) => None,
         }
     };
     seen.pods.iter().filter(is_here).filter_map(cause).collect()

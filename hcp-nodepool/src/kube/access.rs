@@ -37,15 +37,33 @@ pub(super) async fn check_record(
 /// Refuses if the host may not evict the pods of one of these namespaces.
 pub(super) async fn check_evictions(
     client: &Client,
-    namespaces: BTreeSet<&str>,
+    namespaces: &BTreeSet<&str>,
 ) -> Result<(), ControllerError> {
-    let access = |namespace: &str| json!({ "verb": "create", "resource": "pods", "subresource": "eviction", "namespace": namespace });
+    check_pods(client, "create", "pods/eviction", namespaces).await
+}
+
+/// Refuses if the host may not delete the pods of one of these namespaces.
+pub(super) async fn check_deletions(
+    client: &Client,
+    namespaces: &BTreeSet<&str>,
+) -> Result<(), ControllerError> {
+    check_pods(client, "delete", "pods", namespaces).await
+}
+
+async fn check_pods(
+    client: &Client,
+    verb: &str,
+    resource: &str,
+    namespaces: &BTreeSet<&str>,
+) -> Result<(), ControllerError> {
+    let subresource = resource.split_once('/').map(|(_, subresource)| subresource);
+    let access = |namespace: &str| json!({ "verb": verb, "resource": "pods", "subresource": subresource, "namespace": namespace });
     if namespaces.is_empty() || !is_denied(client, access("")).await? {
         return Ok(());
     }
     for namespace in namespaces {
         if is_denied(client, access(namespace)).await? {
-            return Err(forbidden("create", "pods/eviction", namespace));
+            return Err(forbidden(verb, resource, namespace));
         }
     }
     Ok(())

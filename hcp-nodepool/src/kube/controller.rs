@@ -421,6 +421,7 @@ impl Controller {
             patience: None,
             only: None,
             blocks_scale_down: false,
+            deletes_before_end: false,
         };
         let nodes = Nodes::read(&self.hosted, &rules, now).await?;
         // This read comes last, so that a pause takes effect as soon as possible.

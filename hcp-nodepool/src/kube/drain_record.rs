@@ -8,6 +8,7 @@ use k8s_openapi::api::core::v1::Node as KubeNode;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use super::cordon::Cordon;
 use super::postponed::Postponed;
 use crate::drain::{Drain, Step};
 use crate::node::is_cordoned;
@@ -44,6 +45,8 @@ const DRAIN_POSTPONED: &str = "hcp-nodepool/drain-postponed-v1";
 const DRAIN_REPORTED: &str = "hcp-nodepool/drain-reported-v1";
 /// On a node that is drained: the workloads of gates that had a pod there, as a JSON array of `NAMESPACE/KIND/NAME`.
 const DRAIN_SERVERS: &str = "hcp-nodepool/drain-servers-v1";
+/// On a node that is drained: the [`Cordon`] that the drain has found, or that an older version has set, as JSON.
+const DRAIN_CORDON: &str = "hcp-nodepool/drain-cordon-v1";
 
 /// The annotations that keep autoscalers from removing a node because it is empty.
 const SHIELDS: [&str; 2] =
@@ -72,6 +75,26 @@ impl DrainRecord<'_> {
         self.has(DRAIN_STARTED)
     }
 
+    /// Returns `true` if there is a record, and the node still has the cordon that the record speaks of.
+    pub(super) fn is_current(self) -> bool {
+        let recorded = self.json(DRAIN_CORDON).and_then(|json| serde_json::from_value(json).ok());
+        // 0.1.4 has not recorded who had cordoned the node before.
+        let is_unknown = recorded.is_none() && self.was_cordoned_before();
+        self.exists()
+            && is_cordoned(self.0)
+            && (is_unknown || Cordon::matches_record(self.0, recorded.as_ref()))
+    }
+
+    /// Returns the patch that ties a record of an older version to its cordon, or `None` if that is not necessary.
+    pub(super) fn adoption(self) -> Option<Value> {
+        let cordon = Cordon::of(self.0).filter(|cordon| !cordon.is_ours())?;
+        (self.is_current() && !self.has(DRAIN_CORDON)).then(|| Self::naming(Some(&cordon)))
+    }
+
+    fn naming(cordon: Option<&Cordon>) -> Value {
+        json!({ DRAIN_CORDON: cordon.map(|cordon| json!(cordon).to_string()) })
+    }
+
     /// Returns `true` if there is a record, and `owner` has written it.
     pub(super) fn is_of(self, owner: Option<&str>) -> bool {
         self.exists() && self.0.annotations().get(DRAIN_OWNER).map(String::as_str) == owner
@@ -81,7 +104,7 @@ impl DrainRecord<'_> {
     pub(super) fn other_owner(self, owner: &str) -> Option<String> {
         let other =
             self.0.annotations().get(DRAIN_OWNER).map_or("of its node pool", String::as_str);
-        (self.exists() && other != owner && is_cordoned(self.0)).then(|| other.to_owned())
+        (other != owner && self.is_current()).then(|| other.to_owned())
     }
 
     pub(super) fn postponed(self, owner: &str) -> Option<Postponed> {
@@ -225,8 +248,14 @@ impl DrainRecord<'_> {
     }
 
     /// Returns the patch for the start of a drain.
-    pub(super) fn begin(started: Timestamp, was_cordoned: bool, owner: Option<&str>) -> Value {
+    pub(super) fn begin(
+        self,
+        started: Timestamp,
+        was_cordoned: bool,
+        owner: Option<&str>,
+    ) -> Value {
         json!({
+            DRAIN_CORDON: Self::naming(Cordon::of(self.0).as_ref())[DRAIN_CORDON],
             DRAIN_OWNER: owner,
             DRAIN_STARTED: started.to_string(),
             DRAIN_CONTINUED: null,
@@ -274,6 +303,7 @@ impl DrainRecord<'_> {
     /// Returns the patch that removes the record.
     pub(super) fn removal(self) -> Value {
         let mut patch = json!({
+            DRAIN_CORDON: null,
             DRAIN_NEWEST_POD: null,
             DRAIN_DENIALS: null,
             DRAIN_SERVERS: null,
@@ -325,6 +355,25 @@ mod tests {
         assert_eq!(DrainRecord(&node).first_list(Timestamp::UNIX_EPOCH, &servers).unwrap(), frozen);
         node.metadata.annotations = serde_json::from_value(frozen).unwrap();
         assert_eq!(DrainRecord(&node).servers(), servers);
+    }
+
+    #[test]
+    fn the_frozen_cordon_counts_only_for_the_same_manager_and_time() {
+        let frozen: Value = include_str!("../../tests/data/drain-cordon-1.json").parse().unwrap();
+        for (manager, time, is_current) in [
+            ("kubectl", "12:00:00", true),
+            ("kubectl", "12:00:01", false),
+            ("kured", "12:00:00", false),
+        ] {
+            let fields = json!({ "f:spec": { "f:unschedulable": {} } });
+            let entry = json!({ "manager": manager, "time": format!("2027-01-04T{time}Z"), "fieldsV1": fields });
+            let metadata = json!({ "annotations": frozen, "managedFields": [entry] });
+            let node = json!({ "metadata": metadata, "spec": { "unschedulable": true } });
+            let mut node: KubeNode = serde_json::from_value(node).unwrap();
+            node.annotations_mut().insert(DRAIN_STARTED.to_owned(), String::new());
+            assert_eq!(DrainRecord(&node).is_current(), is_current);
+            assert_eq!(DrainRecord::naming(Cordon::of(&node).as_ref()) == frozen, is_current);
+        }
     }
 
     #[test]

@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use ::kube::Client;
-use ::kube::api::{Api, PostParams};
+use ::kube::api::{Api, DeleteParams, PostParams, Preconditions};
 use ::kube::client::Body;
 use futures_util::{StreamExt as _, stream};
 use hcp_core::redact;
@@ -24,15 +24,12 @@ use tokio::time::{Instant, timeout, timeout_at};
 use tower::service_fn;
 
 use super::error::{ControllerError, unless_gone};
-use crate::drain::PodStep;
+use crate::drain::{PodStep, QUOTED, Step};
 
 /// The API server gives up a write after 34 seconds. A request without an answer after this time is lost.
 const LOST: Duration = Duration::from_secs(40);
 /// The number of evictions of one node at the same time.
 const PARALLEL: usize = 10;
-
-/// The number of characters that are quoted from a denial.
-const QUOTED: usize = 400;
 
 /// The answers to requests for evictions.
 #[derive(Default)]
@@ -53,11 +50,20 @@ pub(super) struct Evictions {
     open: Arc<Mutex<JoinSet<()>>>,
     /// The grace period that replaces the grace period of each pod, in seconds.
     pub(super) grace: Option<i64>,
+    /// No pass waits for an answer beyond this time.
+    pub(super) deadline: Option<Timestamp>,
+    pub(super) deletes_before_end: bool,
 }
 
 impl Evictions {
     pub(super) fn new(client: Client) -> Self {
-        Self { client, open: Arc::default(), grace: None }
+        Self {
+            client,
+            open: Arc::default(),
+            grace: None,
+            deadline: None,
+            deletes_before_end: false,
+        }
     }
 
     /// Asks the API server to evict pods, and waits for `limit` at most. A pod whose eviction it refuses does not hold up the others.
@@ -70,6 +76,8 @@ impl Evictions {
         // Slow requests may take all the time of a pass. So each pass begins with another pod.
         let first = usize::try_from(now.as_second()).unwrap_or_default() % pods.len().max(1);
         pods.rotate_left(first);
+        // A deletion must not queue behind evictions that hang.
+        pods.sort_by_key(|pod| pod.step != Step::Delete);
         let client = without_retries(self.client.clone());
         let requests: Vec<_> =
             pods.into_iter().map(|pod| self.send(client.clone(), pod.clone())).collect();
@@ -106,18 +114,34 @@ impl Evictions {
 async fn evict(client: Client, pod: PodStep, grace: Option<i64>) -> Answer {
     let PodStep { namespace, name, uid, .. } = &pod;
     let pods = Api::<Pod>::namespaced(client, namespace);
-    // `Api::evict` of kube 5.0 does not send preconditions.
-    let eviction = json!({
-        "apiVersion": "policy/v1", "kind": "Eviction", "metadata": { "name": name },
-        "deleteOptions": { "preconditions": { "uid": uid }, "gracePeriodSeconds": grace },
-    });
-    let parameters = PostParams::default();
-    let evicted = pods.create_subresource("eviction", name, &parameters, &eviction).await;
-    match evicted.map(|_: Value| ()) {
+    let answer = if pod.step == Step::Delete {
+        let same = Preconditions { uid: Some(uid.clone()), resource_version: None };
+        let mut parameters = DeleteParams::default().preconditions(same);
+        parameters.grace_period_seconds = grace.and_then(|seconds| seconds.try_into().ok());
+        pods.delete(name, &parameters).await.map(drop)
+    } else {
+        // `Api::evict` of kube 5.0 does not send preconditions.
+        let eviction = json!({
+            "apiVersion": "policy/v1", "kind": "Eviction", "metadata": { "name": name },
+            "deleteOptions": { "preconditions": { "uid": uid }, "gracePeriodSeconds": grace },
+        });
+        let parameters = PostParams::default();
+        pods.create_subresource("eviction", name, &parameters, &eviction).await.map(|_: Value| ())
+    };
+    let quoted = |message: &str| redact::text(message).chars().take(QUOTED).collect::<String>();
+    match answer {
         Err(::kube::Error::Api(status)) if is_denial(&status.message) => {
-            Ok(Some(redact::text(&status.message).chars().take(QUOTED).collect()))
+            Ok(Some(quoted(&status.message)))
         }
-        // The pod has been replaced, or its budget is used up. The next pass asks again if necessary.
+        Err(::kube::Error::Api(status))
+            if status.code == 429 && !status.message.contains("disruption budget") =>
+        {
+            Ok(Some(format!(
+                "the API server throttles evictions: {}",
+                quoted(status.message.trim())
+            )))
+        }
+        // The pod has been replaced, or its budget is used up. The next pass quotes that budget.
         Err(::kube::Error::Api(status)) if matches!(status.code, 409 | 429) => Ok(None),
         evicted => unless_gone(evicted)
             .map(|()| None)

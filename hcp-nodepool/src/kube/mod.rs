@@ -30,6 +30,7 @@
 mod access;
 mod cluster_api;
 mod controller;
+mod cordon;
 mod drain_record;
 mod error;
 mod evictions;

@@ -61,7 +61,6 @@ pub struct NodeDrain {
     pub(super) pod_choice: PodChoice,
     pub(super) evictions: Evictions,
     pub(super) gates: Vec<Gate>,
-    deadline: Option<Timestamp>,
     precautions: Vec<Precaution>,
 }
 
@@ -74,7 +73,7 @@ pub enum Precaution {
     RefuseHopeless,
     /// Keeps the other pods running while a budget or a webhook blocks a pod, or a virtual machine migrates.
     HoldNeighbours,
-    /// Uncordons a ready node whose drain makes no progress: see [`NodeDrain::with_patience`].
+    /// Uncordons a ready node whose drain makes no progress: see [`NodeDrain::with_give_back_after`].
     GiveBack,
     /// Annotates the cordoned node, so that no autoscaler removes the node.
     BlockScaleDown,
@@ -94,7 +93,6 @@ impl NodeDrain {
             volume_timeout: SignedDuration::from_mins(2),
             pod_choice: PodChoice::default(),
             gates: Vec::new(),
-            deadline: None,
             precautions: Vec::new(),
         }
     }
@@ -118,7 +116,7 @@ impl NodeDrain {
     /// does. The drain then writes nothing more, and its cordon stays. Default: no deadline.
     #[must_use]
     pub const fn with_deadline(mut self, deadline: Timestamp) -> Self {
-        self.deadline = Some(deadline);
+        self.evictions.deadline = Some(deadline);
         self
     }
 
@@ -133,7 +131,18 @@ impl NodeDrain {
         self
     }
 
+    /// Deletes the pods that are left before the [forced end](Self::with_force_after), as `kubectl drain
+    /// --disable-eviction` does. **This bypasses their budgets,** but lets them shut down. Each pod is
+    /// deleted one grace period before the end, but not in the first half of the time. Default: the
+    /// pods keep running. This needs the permission `delete` for `pods`, and does nothing without a forced end.
+    #[must_use]
+    pub const fn with_deletion_before_forced_end(mut self) -> Self {
+        self.evictions.deletes_before_end = true;
+        self
+    }
+
     /// Does the same as [`Self::with_force_after`]. This overrides `PodDisruptionBudget`s.
+    #[doc(hidden)]
     #[must_use]
     #[deprecated(
         since = "0.1.4",
@@ -177,6 +186,15 @@ impl NodeDrain {
     /// The next attempt begins when no pod is blocked any more, or after four times as long. Each
     /// attempt gets twice the time of the one before.
     #[must_use]
+    pub fn with_give_back_after(mut self, time: Duration) -> Self {
+        self.patience = signed(time);
+        self
+    }
+
+    /// Does the same as [`Self::with_give_back_after`].
+    #[must_use]
+    #[doc(hidden)]
+    #[deprecated(since = "0.1.5", note = "use `with_give_back_after`, which takes a `Duration`")]
     pub const fn with_patience(mut self, time: SignedDuration) -> Self {
         self.patience = time;
         self
@@ -184,6 +202,15 @@ impl NodeDrain {
 
     /// Waits at most this long for the volumes of a drained node to detach. Default: two minutes.
     #[must_use]
+    pub fn with_detach_timeout(mut self, timeout: Duration) -> Self {
+        self.volume_timeout = signed(timeout);
+        self
+    }
+
+    /// Does the same as [`Self::with_detach_timeout`].
+    #[must_use]
+    #[doc(hidden)]
+    #[deprecated(since = "0.1.5", note = "use `with_detach_timeout`, which takes a `Duration`")]
     pub const fn with_volume_timeout(mut self, timeout: SignedDuration) -> Self {
         self.volume_timeout = timeout;
         self
@@ -223,13 +250,13 @@ impl NodeDrain {
     }
 
     /// Cordons, evicts or gives back what is due, and returns. Call this from your `reconcile`, and
-    /// again after [`DrainOutcome::again_after`].
+    /// again after [`DrainOutcome::recheck_after`].
     ///
     /// # Errors
     ///
     /// A request has failed. The next turn continues.
     pub async fn turn(&self, node: &str, now: Timestamp) -> Result<DrainOutcome, ControllerError> {
-        Ok(within_limit(self.take_turn(node, now)).await?.outcome)
+        Ok(self.bounded_turn(node, now).await?.outcome)
     }
 
     /// Returns what a drain would do with each pod, and writes nothing. Gates are asked, but
@@ -251,6 +278,7 @@ impl NodeDrain {
     /// # Errors
     ///
     /// The drain is refused, or a step fails. Temporary failures are retried for five minutes.
+    #[doc(hidden)]
     #[deprecated(
         since = "0.1.4",
         note = "`Ok` hides the pods and volumes that are left; use `finish`"
@@ -275,15 +303,18 @@ impl NodeDrain {
     /// # Errors
     ///
     /// The node does not exist, the deadline has passed, or a request has failed.
+    #[doc(hidden)]
+    #[deprecated(since = "0.1.5", note = "use `turn`, whose outcome also says when to call again")]
     pub fn step<'a>(
         &'a self,
         node: &'a str,
         now: Timestamp,
     ) -> BoxFuture<'a, Result<DrainStatus, ControllerError>> {
-        within_limit(async move { self.take_turn(node, now).await?.into_status() })
+        Box::pin(async move { self.bounded_turn(node, now).await?.into_status() })
     }
 
-    /// Takes the cordon back, and removes all traces of the drain. A cordon from before the drain stays.
+    /// Takes the cordon back, and removes all traces of the drain. The cordon of anybody else stays, also
+    /// if that person has lifted our cordon before.
     ///
     /// # Errors
     ///
@@ -297,7 +328,7 @@ impl NodeDrain {
     }
 }
 
-fn signed(time: Duration) -> SignedDuration {
+pub(super) fn signed(time: Duration) -> SignedDuration {
     time.try_into().unwrap_or(SignedDuration::MAX)
 }
 

@@ -9,7 +9,7 @@ use futures_util::TryFutureExt as _;
 use futures_util::future::BoxFuture;
 use hcp_core::Printable;
 use k8s_openapi::api::core::v1::{Node, Pod};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::gate_server;
 use super::pod_choice::Selects;
@@ -37,7 +37,8 @@ type Ask =
 pub struct Gate {
     name: String,
     ask: Ask,
-    is_asked_again: bool,
+    /// `None` means both stages.
+    only_stage: Option<Stage>,
     pub(super) is_server: Option<Selects>,
 }
 
@@ -92,13 +93,21 @@ impl Gate {
         F: Future<Output = Result<(), GateError>> + Send + 'static,
     {
         let ask: Ask = Arc::new(move |node, cluster| Box::pin(ask.clone()(node, cluster)));
-        Self { name: name.into(), ask, is_asked_again: true, is_server: None }
+        Self { name: name.into(), ask, only_stage: None, is_server: None }
     }
 
     /// Does not ask again after the drain. Use this if the evictions themselves close the gate.
     #[must_use]
     pub const fn only_before_cordon(mut self) -> Self {
-        self.is_asked_again = false;
+        self.only_stage = Some(Stage::BeforeCordon);
+        self
+    }
+
+    /// Does not ask before the cordon. Use this if the gate waits for a reaction to the cordon or to
+    /// the evictions. This replaces [`Self::only_before_cordon`].
+    #[must_use]
+    pub const fn only_after_drain(mut self) -> Self {
+        self.only_stage = Some(Stage::AfterDrain);
         self
     }
 
@@ -132,18 +141,21 @@ impl Gate {
 }
 
 /// Returns the first closed gate as an error, or else a warning for each gate that has no answer.
+/// `limit` is the time for all gates together.
 pub(super) async fn pass(
     gates: &[Gate],
     node: &Node,
     stage: Stage,
     client: &Client,
+    limit: Option<Duration>,
 ) -> Result<Vec<RolloutRule>, RolloutRule> {
+    let began = Instant::now();
     let mut warnings = Vec::new();
-    for gate in gates {
-        if stage == Stage::AfterDrain && !gate.is_asked_again {
-            continue;
-        }
-        let Err(error) = gate.ask(node, Some(client)).await else { continue };
+    for gate in gates.iter().filter(|gate| gate.only_stage.is_none_or(|only| only == stage)) {
+        let left = limit.map_or(Duration::MAX, |limit| limit.saturating_sub(began.elapsed()));
+        let late = |_| Err(GateError::Closed("it has not answered by the deadline".to_owned()));
+        let answer = timeout(left, gate.ask(node, Some(client))).await.unwrap_or_else(late);
+        let Err(error) = answer else { continue };
         let is_excused = match (stage, &error, &gate.is_server) {
             (Stage::AfterDrain, GateError::Unreachable(_), Some(is_server)) => {
                 gate_server::waits_for(node, is_server, client).await

@@ -6,6 +6,7 @@
 mod adjust;
 mod budgets;
 mod holds;
+mod last_pods;
 mod observe;
 mod record;
 mod recovery;
@@ -31,7 +32,7 @@ use self::record::Record;
 use self::updates::Replica;
 use super::controller::now;
 use super::lease::replica_name;
-use super::node_drain::{RETRY_TIMEOUT, within_limit};
+use super::node_drain::{RETRY_TIMEOUT, signed, within_limit};
 use super::nodes::Nodes;
 use super::pod_choice::Selects;
 use super::{ControllerError, Gate, NodeDrain, Precaution};
@@ -61,7 +62,8 @@ const POLL_INTERVAL: SignedDuration = SignedDuration::from_secs(10);
 /// Control-plane nodes go one at a time, and only while the others and their static pods are ready.
 ///
 /// The next node goes only when the critical `DaemonSet`s of the last one, and its evicted workloads
-/// with a budget, are ready again. A [`Gate`] adds a condition of your own.
+/// with a budget, are ready again. The last ready pod of any other evicted workload keeps its node
+/// for up to five minutes. A [`Gate`] adds a condition of your own.
 ///
 /// Each node is drained by a [`NodeDrain`]. Evictions respect `PodDisruptionBudget`s. The pods of `DaemonSet`s and static pods stay. Pods
 /// without a controller, and the data in `emptyDir` volumes, are lost unless you
@@ -75,7 +77,7 @@ const POLL_INTERVAL: SignedDuration = SignedDuration::from_secs(10);
 /// The process may be killed at any time, and several may run with the same namespace and name.
 /// Drains are recorded in annotations of the nodes, and updates in the ConfigMap
 /// `hcp-nodepool-NAME`, which is deleted at the end. Each node is returned to one caller. It is
-/// returned again only if its update seems to be lost: see [`Self::with_repeat_after`].
+/// returned again only if its update seems to be lost: see [`Self::with_lost_update_timeout`].
 ///
 /// # Permissions
 ///
@@ -106,7 +108,7 @@ pub struct NodeStep {
     pub plan: Plan,
     /// The drained nodes that you must update now.
     pub drained: Vec<String>,
-    /// Those of `drained` that were returned before: see [`NodeRollout::with_repeat_after`].
+    /// Those of `drained` that were returned before: see [`NodeRollout::with_lost_update_timeout`].
     pub repeated: Vec<String>,
 }
 
@@ -161,14 +163,40 @@ impl NodeRollout {
     /// Returns a node after this time although pods are left, as `nodeDrainTimeout` does.
     /// This overrides `PodDisruptionBudget`s. By default, a drain has no limit.
     #[must_use]
+    pub fn with_force_after(mut self, time: Duration) -> Self {
+        self.drain = self.drain.with_force_after(time);
+        self
+    }
+
+    /// Deletes the pods that are left before the forced end, despite their budgets: see
+    /// [`NodeDrain::with_deletion_before_forced_end`].
+    #[must_use]
+    pub const fn with_deletion_before_forced_end(mut self) -> Self {
+        self.drain.evictions.deletes_before_end = true;
+        self
+    }
+
+    /// Does the same as [`Self::with_force_after`].
+    #[must_use]
+    #[doc(hidden)]
+    #[deprecated(since = "0.1.5", note = "use `with_force_after`, as for a `NodeDrain`")]
     pub const fn with_drain_timeout(mut self, timeout: SignedDuration) -> Self {
         self.drain.timeout = Some(timeout);
         self
     }
 
     /// Uncordons a node if no pod has left it for this time, or a gate has kept it waiting, and takes
-    /// other nodes first. Default: ten minutes. See [`NodeDrain::with_patience`].
+    /// other nodes first. Default: ten minutes. See [`NodeDrain::with_give_back_after`].
     #[must_use]
+    pub fn with_give_back_after(mut self, time: Duration) -> Self {
+        self.drain = self.drain.with_give_back_after(time);
+        self
+    }
+
+    /// Does the same as [`Self::with_give_back_after`].
+    #[must_use]
+    #[doc(hidden)]
+    #[deprecated(since = "0.1.5", note = "use `with_give_back_after`, which takes a `Duration`")]
     pub const fn with_patience(mut self, time: SignedDuration) -> Self {
         self.drain.patience = time;
         self
@@ -215,6 +243,15 @@ impl NodeRollout {
 
     /// Waits at most this long for the volumes of a drained node to detach. Default: two minutes.
     #[must_use]
+    pub fn with_detach_timeout(mut self, timeout: Duration) -> Self {
+        self.drain = self.drain.with_detach_timeout(timeout);
+        self
+    }
+
+    /// Does the same as [`Self::with_detach_timeout`].
+    #[must_use]
+    #[doc(hidden)]
+    #[deprecated(since = "0.1.5", note = "use `with_detach_timeout`, which takes a `Duration`")]
     pub const fn with_volume_timeout(mut self, timeout: SignedDuration) -> Self {
         self.drain.volume_timeout = timeout;
         self
@@ -225,8 +262,20 @@ impl NodeRollout {
     /// A process may die between getting a node and updating it. So another `NodeRollout` returns
     /// the node again if the first has taken no step for this time, and the node is still outdated
     /// and has neither restarted nor gone down. Choose more than your update needs to reach its
-    /// reboot. With [`SignedDuration::MAX`], a lost update stops the rollout at its deadline.
+    /// reboot. With [`Duration::MAX`], a lost update stops the rollout at its deadline.
     #[must_use]
+    pub fn with_lost_update_timeout(mut self, timeout: Duration) -> Self {
+        self.replica.repeat_after = signed(timeout);
+        self
+    }
+
+    /// Does the same as [`Self::with_lost_update_timeout`].
+    #[must_use]
+    #[doc(hidden)]
+    #[deprecated(
+        since = "0.1.5",
+        note = "use `with_lost_update_timeout`, which takes a `Duration`"
+    )]
     pub const fn with_repeat_after(mut self, time: SignedDuration) -> Self {
         self.replica.repeat_after = time;
         self
@@ -337,7 +386,7 @@ impl NodeRollout {
 
     /// Cordons, evicts and uncordons what is due, and returns. Call this from a loop of your own,
     /// again at [`Plan::look_again`]. Each call may have a new `NodeRollout`. But dropping one
-    /// cancels its unanswered evictions, and starts the time of [`Self::with_repeat_after`].
+    /// cancels its unanswered evictions, and starts the time of [`Self::with_lost_update_timeout`].
     ///
     /// # Errors
     ///

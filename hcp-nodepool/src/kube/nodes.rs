@@ -1,5 +1,6 @@
 //! The nodes of the hosted cluster: reads them, cordons and drains them.
 
+mod evict;
 mod read;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,23 +13,21 @@ use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::Node as KubeNode;
 use serde_json::{Value, json};
 
+use self::evict::evict;
 pub(super) use self::read::DrainRules;
+use super::cordon::MANAGER;
 use super::drain_record::DrainRecord;
 use super::error::unless_gone;
-use super::evictions::{Answers, Evictions};
+use super::evictions::Evictions;
 use super::postponed::Postponed;
 use super::{ControllerError, Machine, Machines, tenant};
-use crate::drain::{self, Drain, DrainState, Step};
+use crate::drain::{Drain, DrainState};
 use crate::node::{ZONE, complete, is_cordoned, ready};
 use crate::rollout::{Node, OtherDrain};
 
 /// A node that has not responded for so long has no pods to save: Kubernetes has given them up.
 const LOST: SignedDuration = SignedDuration::from_mins(15);
 
-/// The longest time that a pass waits for the evictions of one node.
-const EVICTIONS: Duration = Duration::from_secs(5);
-/// The same for pods that are still there after earlier attempts. An admission webhook may take 30 seconds.
-const SLOW_EVICTIONS: Duration = Duration::from_secs(35);
 /// The number of nodes that are read or changed at the same time.
 pub(super) const PARALLEL: usize = 10;
 
@@ -168,7 +167,7 @@ impl Nodes {
             let drain =
                 self.drains.get(name).filter(|drain| !drain.is_over() && drain.ended.is_none());
             let started = drain.map(|drain| DrainRecord(node).started().unwrap_or(drain.started));
-            let is_empty = is_cordoned(node) && DrainRecord(node).is_machine_deleted();
+            let is_empty = DrainRecord(node).is_current() && DrainRecord(node).is_machine_deleted();
             let leaving = machines.leaving.get(name).copied().filter(|_| !is_empty);
             let started = started.or(leaving)?;
             let zone = node.labels().get(ZONE).cloned().unwrap_or_default();
@@ -186,7 +185,7 @@ impl Nodes {
         self.drains.get(name).filter(|_| !DrainRecord(node).started().is_some_and(is_earlier))
     }
 
-    /// Returns `true` if the record of a drain is out of date: somebody has uncordoned the node, or the machine is new.
+    /// Returns `true` if the record of a drain is out of date: its cordon is gone, or the machine is new.
     pub(super) fn has_old_drain(&self, machine: &Machine) -> bool {
         // The cordon must outlast an update in place.
         let is_needed = |node| machine.state.updating.is_some() && is_cordoned(node);
@@ -222,7 +221,7 @@ impl Nodes {
             failure = answers.failure;
         } else {
             let was_cordoned = is_cordoned_by_others(node, owner);
-            patches.push(DrainRecord::begin(now.max(created), was_cordoned, owner));
+            patches.push(record.begin(now.max(created), was_cordoned, owner));
         }
         if patches.is_empty() {
             return failure.map_or(Ok(true), Err);
@@ -233,8 +232,8 @@ impl Nodes {
             Err(error) if error.is_conflict() => {
                 let again = Self::list(&self.client, &named(name)).await?;
                 let is_same = |it: &&KubeNode| {
-                    (it.uid(), it.annotations(), &it.spec)
-                        == (node.uid(), node.annotations(), &node.spec)
+                    (it.uid(), it.annotations(), &it.spec, it.managed_fields())
+                        == (node.uid(), node.annotations(), &node.spec, node.managed_fields())
                 };
                 let node =
                     again.all.get(name).filter(is_same).filter(|it| has_drain(it)).ok_or(error)?;
@@ -286,7 +285,7 @@ impl Nodes {
     pub(super) async fn annotate(&self, name: &str, patch: &Value) -> Result<(), ControllerError> {
         let patch = Patch::Merge(json!({ "metadata": { "annotations": patch } }));
         let nodes = Api::<KubeNode>::all(self.client.clone());
-        let patched = nodes.patch_metadata(name, &PatchParams::default(), &patch).await;
+        let patched = nodes.patch_metadata(name, &as_manager(), &patch).await;
         unless_gone(patched).map_err(ControllerError::api(format!("annotate node {name}")))
     }
 
@@ -331,12 +330,15 @@ impl Nodes {
         cordoned: bool,
         annotations: &Value,
     ) -> Result<(), ControllerError> {
+        // Our writes may take over all annotations with which an older version has tied its cordon.
+        let adoption = DrainRecord(node).adoption();
+        let annotations = joined(adoption.into_iter().chain([annotations.clone()]));
         let patch = json!({
             "metadata": { "resourceVersion": node.resource_version(), "annotations": annotations },
             "spec": { "unschedulable": cordoned.then_some(true) },
         });
         let nodes = Api::<KubeNode>::all(self.client.clone());
-        let patched = nodes.patch(name, &PatchParams::default(), &Patch::Merge(patch)).await;
+        let patched = nodes.patch(name, &as_manager(), &Patch::Merge(patch)).await;
         let action = if cordoned { "cordon" } else { "uncordon" };
         unless_gone(patched).map_err(ControllerError::api(format!("{action} node {name}")))
     }
@@ -353,38 +355,8 @@ impl Nodes {
     }
 }
 
-/// Evicts the pods that may go now. Also returns the patch for the progress, if one is due.
-async fn evict(
-    drain: &Drain,
-    record: DrainRecord<'_>,
-    created: Timestamp,
-    is_in_grace: bool,
-    evictions: &Evictions,
-    now: Timestamp,
-) -> (Answers, Option<Value>) {
-    if drain.is_over() {
-        let answers = evictions.ask(drain.evictions().collect(), EVICTIONS, now).await;
-        return (answers, Some(record.end(now)));
-    }
-    let gap = drain::longest_gap(drain.ends.map(|end| end.duration_since(drain.started)));
-    let is_recent = record.continued().map(|time| now.duration_since(time).abs() < gap / 2);
-    // KubeVirt refuses each request until it has moved the machine.
-    let is_slow = is_recent == Some(false)
-        && drain.evictions().any(|pod| !pod.name.starts_with("virt-launcher-"));
-    let limit = if is_slow { SLOW_EVICTIONS } else { EVICTIONS };
-    let mut answers = evictions.ask(drain.evictions().collect(), limit, now).await;
-    // The timeout stands still while the requests cannot reach the pods.
-    if answers.failure.as_ref().is_some_and(is_unasked)
-        || drain.pods.is_empty()
-        || is_recent == Some(true)
-    {
-        return (answers, None);
-    }
-    // The API server refuses these requests, but the webhook of an operator may wait for them.
-    let blocked = drain.pods.iter().filter(|pod| matches!(pod.step, Step::Blocked(_)));
-    let refusals = evictions.ask(blocked.collect(), Duration::from_secs(1), now).await;
-    answers.denials.extend(refusals.denials);
-    (answers, Some(record.progress(drain, drain.started.max(created), is_in_grace, now)))
+fn as_manager() -> PatchParams {
+    PatchParams { field_manager: Some(MANAGER.to_owned()), ..PatchParams::default() }
 }
 
 fn named(name: &str) -> ListParams {
@@ -396,16 +368,6 @@ fn joined(patches: impl IntoIterator<Item = Value>) -> Value {
     patches.into_iter().filter_map(|patch| patch.as_object().cloned()).flatten().collect()
 }
 
-/// Returns `true` if an eviction has failed for lack of a connection or a permission, and not because of the pod.
-fn is_unasked(error: &ControllerError) -> bool {
-    match error {
-        ControllerError::Api { source: ::kube::Error::Api(status), .. } => {
-            matches!(status.code, 401 | 403) && !status.message.to_lowercase().contains("admission")
-        }
-        _ => true,
-    }
-}
-
 /// Returns `true` if the controller or a rollout has begun to drain the node.
 pub(super) fn has_drain(node: &KubeNode) -> bool {
     DrainRecord(node).exists()
@@ -413,8 +375,9 @@ pub(super) fn has_drain(node: &KubeNode) -> bool {
 
 /// Returns `true` if the node is cordoned, and not only for a drain of `owner`.
 fn is_cordoned_by_others(node: &KubeNode, owner: Option<&str>) -> bool {
-    is_cordoned(node)
-        && (!DrainRecord(node).is_of(owner) || DrainRecord(node).was_cordoned_before())
+    let record = DrainRecord(node);
+    let is_ours = record.is_of(owner) && record.is_current() && !record.was_cordoned_before();
+    is_cordoned(node) && !is_ours
 }
 
 #[cfg(test)]

@@ -27,14 +27,14 @@ const WATCHED_PAGE: u32 = 10;
 /// The number of nodes whose state a watch remembers.
 const REMEMBERED: usize = 100_000;
 
-/// Returns the nodes for which `is_wanted` holds, without their images and managed fields.
+/// Returns the nodes for which `is_wanted` holds, without their images and nearly all managed fields.
 pub(super) async fn nodes(
     api: &Api<Node>,
     which: &ListParams,
     is_wanted: impl Fn(&Node) -> bool,
 ) -> Result<Vec<Node>, ControllerError> {
     let slim = |mut node: Node| {
-        node.metadata.managed_fields = None;
+        node.metadata.managed_fields = super::cordon::slim_fields(&node);
         node.status.iter_mut().for_each(|status| status.images = None);
         is_wanted(&node).then_some(node)
     };

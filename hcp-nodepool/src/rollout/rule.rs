@@ -218,6 +218,15 @@ pub enum RolloutRule {
         /// The reason why the gate has no answer.
         why: String,
     },
+    /// A node has the last ready pod of a workload whose other pods the rollout has evicted. Other nodes go first.
+    LastReadyPod {
+        /// The name of the node.
+        node: String,
+        /// The kind, namespace and name of the workload.
+        workload: String,
+        /// The time at which the rollout stops waiting.
+        until: Timestamp,
+    },
 }
 
 impl Rule for RolloutRule {
@@ -252,6 +261,7 @@ impl Rule for RolloutRule {
             Self::GateClosed { .. } => "gate-closed",
             Self::OtherRollout { .. } => "other-rollout",
             Self::GateUnanswered { .. } => "gate-unanswered",
+            Self::LastReadyPod { .. } => "last-ready-pod",
         }
     }
 
@@ -272,7 +282,7 @@ impl Rule for RolloutRule {
                 .into();
             }
             Self::DrainBlocked { ends: None, .. } => {
-                "repair the unready replicas of these pods first; if there are none, run more replicas, correct their PodDisruptionBudgets, follow a quoted denial, or set a drain timeout (`nodeDrainTimeout`, `with_drain_timeout`), for which 0 means no limit"
+                "repair the unready replicas of these pods first; if there are none, run more replicas, correct their PodDisruptionBudgets, follow a quoted denial, or set a drain timeout (`nodeDrainTimeout`, `with_force_after`), for which 0 means no limit"
             }
             Self::DrainSlow { .. } => "look at the pods that do not terminate; if their node is dead, switch it off, and delete them with --force",
             Self::DrainTimedOut { .. } => "check that these pods run elsewhere",
@@ -292,7 +302,7 @@ impl Rule for RolloutRule {
             Self::PodsProtected { .. } => "save the data of these pods, and delete the pods",
             Self::PodsStay { .. } => "expect downtime of these pods if the node reboots",
             Self::VolumesAttached { .. } => "if the pods of these volumes do not start elsewhere, check the storage driver",
-            Self::UpdateRepeated { .. } => "if the first update is still running, raise `with_repeat_after`",
+            Self::UpdateRepeated { .. } => "if the first update is still running, raise `with_lost_update_timeout`",
             Self::OtherReplica => "wait; the lock of a killed replica expires after 30 seconds",
             Self::WorkloadDegraded { .. } => "if this lasts, repair these pods; do not loosen the budget, which protects the others",
             Self::DrainHopeless { .. } => "add a node for these pods; if an autoscaler would add the node, use `without(Precaution::RefuseHopeless)`; or accept their downtime, and leave them on the node with `with_spared_pods`",
@@ -300,8 +310,9 @@ impl Rule for RolloutRule {
             Self::WorkloadDown { is_awaited: true, .. } => "if this lasts, repair the workload, or exempt it with `with_exempt_pods`; no further node is drained until then",
             Self::WorkloadDown { .. } => "check the workload; the rollout does not wait for it, because it has no PodDisruptionBudget",
             Self::WorkloadUnchecked { .. } => "check the workload; for Deployments, StatefulSets and ReplicaSets, the permission `get` lets the rollout check this itself",
-            Self::GateClosed { .. } => "remove that cause, and the drain resumes; if the drain itself closes the gate, use `Gate::only_before_cordon`",
+            Self::GateClosed { .. } => "remove that cause, and the drain resumes; if the drain itself closes the gate, use `Gate::only_before_cordon`; if the gate waits for the cordon, use `Gate::only_after_drain`",
             Self::GateUnanswered { .. } => "check that the server returns after the update; no further node is cordoned until then",
+            Self::LastReadyPod { .. } => "wait; to wait without a time limit, give the workload a PodDisruptionBudget, and to evict at once, use `with_exempt_pods`",
             Self::OtherRollout { .. } => "wait, or call the other rollout off; do not uncordon the node, which may be rebooting",
         }
         .into()
@@ -327,6 +338,10 @@ impl fmt::Display for RolloutRule {
             Self::WorkloadUnchecked { workload } => write!(
                 f,
                 "{workload} has fewer pods than before, and counts as scaled down without a check"
+            ),
+            Self::LastReadyPod { node, workload, until } => write!(
+                f,
+                "{node} has the last ready pod of {workload}, so its drain waits for another ready pod, at most until {until:.0}"
             ),
             Self::GateClosed { gate, why } => write!(f, "the gate {gate} is closed: {why}"),
             Self::GateUnanswered { gate, why } => write!(

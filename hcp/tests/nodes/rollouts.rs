@@ -88,7 +88,7 @@ async fn a_pod_that_cannot_leave_is_named_and_a_broken_daemon_set_stops_the_roll
     )
     .await;
     let mut rollout = NodeRollout::new(nodes.client(), "default", "kernel")
-        .with_patience(SignedDuration::from_secs(20));
+        .with_give_back_after(Duration::from_secs(20));
     let (mut updated, mut said) = (Vec::new(), String::new());
     while updated.len() < 3 {
         let next = rollout.next(lacks("new"), |plan| said = format!("{said}{plan}\n"));

@@ -15,6 +15,8 @@ use crate::rollout::RolloutRule;
 const INTERVAL: u32 = 2;
 /// The same while the drain waits for a person or another program.
 const IDLE_INTERVAL: u32 = 10;
+/// The time until a reconciler looks again at a drain that has ended without success.
+const RETRY_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The state of a [`NodeDrain`](super::NodeDrain): what is left, why, and when to ask again. It fits
 /// into the status of a custom resource.
@@ -24,6 +26,8 @@ const IDLE_INTERVAL: u32 = 10;
 ///
 /// let forced = DrainOutcome::new(DrainPhase::Incomplete);
 /// assert!(!forced.is_drained() && forced.again_after().is_none());
+/// // The pods may still leave, and a person may lift the cordon.
+/// assert!(forced.phase.can_change() && forced.recheck_after().as_secs() == 10);
 /// ```
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(crate = "hcp_core::schemars", description = "The state of the drain of a node.")]
@@ -56,13 +60,14 @@ pub enum DrainPhase {
     Planned,
     /// The drain needs more turns.
     InProgress,
-    /// The node may go. This is final, unless somebody lifts the cordon or changes the filters.
+    /// The node may go, for as long as this cordon lasts and the filters stay the same.
     Drained,
     /// The drain has stopped waiting, but pods or volumes are left. You decide whether the node may go.
+    /// The phase becomes `Drained` if they leave.
     Incomplete,
-    /// The deadline has passed.
+    /// The deadline has passed. The phase still becomes `Drained` if the last pods leave.
     Failed,
-    /// The drain cannot begin.
+    /// The drain cannot begin. A later turn begins the drain if the cause is gone.
     Refused,
 }
 
@@ -72,7 +77,7 @@ pub enum DrainPhase {
 pub enum DrainReason {
     /// Pods are still leaving, without a known obstacle.
     PodsLeaving,
-    /// A budget or a webhook forbids an eviction.
+    /// A budget or a webhook forbids an eviction, or the API server throttles evictions.
     PodsBlocked,
     /// The host protects a pod.
     PodsProtected,
@@ -111,7 +116,19 @@ impl DrainOutcome {
         self.phase == DrainPhase::Drained
     }
 
-    /// Returns the time until the next turn, or `None` if the drain has ended in any way.
+    /// Returns the time after which a reconciler must take the next turn, in every phase. An outcome
+    /// is true only until somebody lifts the cordon, adds a node or changes a budget.
+    #[must_use]
+    pub fn recheck_after(&self) -> Duration {
+        let usual = match self.phase {
+            DrainPhase::Failed | DrainPhase::Refused | DrainPhase::Planned => RETRY_INTERVAL,
+            _ => Duration::from_secs(IDLE_INTERVAL.into()),
+        };
+        self.again_after().unwrap_or(usual)
+    }
+
+    /// Returns the time until the next turn, or `None` if the drain has ended in any way. This is for a
+    /// loop that ends. A reconciler that stores the outcome needs [`Self::recheck_after`].
     #[must_use]
     pub fn again_after(&self) -> Option<Duration> {
         self.again_after_seconds.map(|seconds| Duration::from_secs(seconds.into()))
@@ -167,6 +184,14 @@ impl DrainOutcome {
     /// Returns the same details in a phase that needs no further turn.
     pub(super) fn ended_as(self, phase: DrainPhase, message: String) -> Self {
         Self { phase, message, again_after_seconds: None, ..self }
+    }
+}
+
+impl DrainPhase {
+    /// Returns `true` if a later turn can give another phase. Only a dry run is final.
+    #[must_use]
+    pub const fn can_change(self) -> bool {
+        !matches!(self, Self::Planned)
     }
 }
 

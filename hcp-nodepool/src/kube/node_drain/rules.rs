@@ -9,6 +9,7 @@ use k8s_openapi::api::core::v1::{Node as KubeNode, Pod};
 use super::{NodeDrain, Precaution};
 use crate::drain::{Budgets, Drain, DrainState, PodStep, Step};
 use crate::kube::drain_record::DrainRecord;
+use crate::kube::node_gate::{self, Stage};
 use crate::kube::nodes::{DrainRules, Nodes};
 use crate::kube::outlook::Outlook;
 use crate::kube::postponed::Postponed;
@@ -50,6 +51,7 @@ impl NodeDrain {
             patience: holds.then_some(self.patience),
             only,
             blocks_scale_down: self.takes(Precaution::BlockScaleDown),
+            deletes_before_end: self.evictions.deletes_before_end,
         };
         Nodes::read(&self.client, &rules, now).await
     }
@@ -76,7 +78,10 @@ impl NodeDrain {
             let steps = outlook.drain.pods.iter();
             let leaving = steps.filter(|pod| matches!(pod.step, Step::Evict | Step::Blocked(_)));
             let namespaces: BTreeSet<_> = leaving.map(|pod| &*pod.namespace).collect();
-            access::check_evictions(&self.client, namespaces).await?;
+            access::check_evictions(&self.client, &namespaces).await?;
+            if self.evictions.deletes_before_end && self.limit().is_some() {
+                access::check_deletions(&self.client, &namespaces).await?;
+            }
         }
         Ok((Drain { started: now, ..outlook.drain }, obstacle))
     }
@@ -107,6 +112,18 @@ impl NodeDrain {
         let returned = nodes.get(name).filter(|node| self.may_give_back(node));
         let postponed = returned.and_then(|node| DrainRecord(node).postponed(&self.owner));
         Ok(postponed.filter(|note| note.lasts(&outlook.drain, now)).map(|note| note.rule(name)))
+    }
+
+    /// Returns the first closed gate as an error, or else a warning for each gate that has no answer.
+    pub(in crate::kube) async fn pass_gates(
+        &self,
+        node: &KubeNode,
+        stage: Stage,
+        now: Timestamp,
+    ) -> Result<Vec<RolloutRule>, RolloutRule> {
+        let left = self.evictions.deadline.map(|deadline| deadline.duration_since(now));
+        let limit = left.map(|left| left.max(SignedDuration::from_secs(1)).unsigned_abs());
+        node_gate::pass(&self.gates, node, stage, &self.client, limit).await
     }
 
     /// A node that is not ready would take no pods.

@@ -7,7 +7,8 @@ use hcp_core::Rule as _;
 use crate::drain::{Drain, Skip, Step};
 use crate::rollout::RolloutRule;
 
-/// The result of [`NodeDrain::step`](super::NodeDrain::step). `Display` says why it waits, and what to do.
+/// The result of the deprecated `NodeDrain::step`. Use [`DrainOutcome`](super::DrainOutcome) instead.
+#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 #[must_use]

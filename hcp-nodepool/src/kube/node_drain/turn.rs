@@ -4,9 +4,10 @@ use std::error::Error;
 use std::time::Duration;
 
 use ::kube::ResourceExt as _;
+use futures_util::future::BoxFuture;
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Node;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::{
     DrainOutcome, DrainPhase, DrainStatus, NodeDrain, RETRY_TIMEOUT, stand_in, within_limit,
@@ -14,7 +15,7 @@ use super::{
 use crate::drain::{Drain, DrainState, Step};
 use crate::kube::controller::now;
 use crate::kube::drain_record::{DrainRecord, Reported};
-use crate::kube::node_gate::{self, Stage};
+use crate::kube::node_gate::Stage;
 use crate::kube::nodes::Nodes;
 use crate::kube::postponed::Postponed;
 use crate::kube::{ControllerError, Machine};
@@ -22,6 +23,8 @@ use crate::rollout::{Observed, RolloutRule};
 
 /// The pause after a turn that has failed.
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
+/// The time beyond the deadline in which a turn may still record its evictions.
+const LAST_WRITE: Duration = Duration::from_secs(4);
 
 pub(super) struct Turn {
     pub(super) outcome: DrainOutcome,
@@ -58,7 +61,7 @@ impl NodeDrain {
         let mut reported = String::new();
         let mut succeeded = Instant::now();
         loop {
-            let pause = match within_limit(self.take_turn(node, now())).await {
+            let pause = match self.bounded_turn(node, now()).await {
                 Ok(turn) => {
                     succeeded = Instant::now();
                     if reported != turn.outcome.message {
@@ -70,7 +73,7 @@ impl NodeDrain {
                 }
                 Err(error) => {
                     let has_time = succeeded.elapsed() < RETRY_TIMEOUT
-                        && self.deadline.is_none_or(|deadline| now() < deadline);
+                        && self.evictions.deadline.is_none_or(|deadline| now() < deadline);
                     if !error.is_retryable() || !has_time {
                         return Err(error);
                     }
@@ -82,17 +85,27 @@ impl NodeDrain {
         }
     }
 
-    pub(super) async fn take_turn(
-        &self,
-        name: &str,
+    /// An API server that hangs must not keep the caller beyond the deadline.
+    pub(super) fn bounded_turn<'a>(
+        &'a self,
+        name: &'a str,
         now: Timestamp,
-    ) -> Result<Turn, ControllerError> {
+    ) -> BoxFuture<'a, Result<Turn, ControllerError>> {
+        let left = self.evictions.deadline.map(|deadline| deadline.duration_since(now));
+        let left = left.and_then(|left| Duration::try_from(left).ok());
+        let limit = left.map_or(Duration::MAX, |left| left.saturating_add(LAST_WRITE));
+        within_limit(async move {
+            timeout(limit, self.take_turn(name, now)).await.map_err(|_| ControllerError::Slow)?
+        })
+    }
+
+    async fn take_turn(&self, name: &str, now: Timestamp) -> Result<Turn, ControllerError> {
         let mut nodes = self.read(Some(name), false, now).await?;
         let Some(node) = nodes.get(name).cloned() else {
             return Ok(Turn { outcome: DrainOutcome::missing(name), status: None });
         };
         let mut decision = self.decide(&node, &mut nodes, now).await?;
-        if let Some(deadline) = self.deadline.filter(|deadline| now >= *deadline)
+        if let Some(deadline) = self.evictions.deadline.filter(|deadline| now >= *deadline)
             && !matches!(decision.status, DrainStatus::Drained { .. } | DrainStatus::Refused(_))
         {
             let outcome = decision.unwritten(now);
@@ -117,7 +130,7 @@ impl NodeDrain {
             written => written?,
         }
         let mut outcome = DrainOutcome::of(&decision.status, decision.drain.as_ref(), now);
-        outcome.again_within(self.deadline.unwrap_or(Timestamp::MAX).duration_since(now));
+        outcome.again_within(self.evictions.deadline.unwrap_or(Timestamp::MAX).duration_since(now));
         for warning in &decision.warnings {
             tracing::warn!(node = name, "{warning}");
             outcome.message = format!("{outcome}; {warning}");
@@ -188,8 +201,7 @@ impl NodeDrain {
     ) -> Result<Decision, ControllerError> {
         let (drain, mut obstacle) = self.rehearse(&node.name_any(), nodes, now).await?;
         if obstacle.is_none() {
-            obstacle =
-                node_gate::pass(&self.gates, node, Stage::BeforeCordon, &self.client).await.err();
+            obstacle = self.pass_gates(node, Stage::BeforeCordon, now).await.err();
         }
         let status = match obstacle {
             Some(rule @ RolloutRule::DrainHopeless { .. }) => DrainStatus::Refused(rule),
@@ -209,7 +221,7 @@ impl NodeDrain {
         let name = node.name_any();
         let passed = match self.attached_volumes(&name, &drain, nodes, now) {
             Some((rule, true)) => Err(rule),
-            _ => node_gate::pass(&self.gates, node, Stage::AfterDrain, &self.client).await,
+            _ => self.pass_gates(node, Stage::AfterDrain, now).await,
         };
         let write = Write::End { is_final: passed.is_ok() };
         match passed {

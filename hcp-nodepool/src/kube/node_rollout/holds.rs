@@ -7,7 +7,7 @@ use super::NodeRollout;
 use super::adjust::{drain_of, keep_drained, updates};
 use super::observe::Seen;
 use crate::kube::drain_record::DrainRecord;
-use crate::kube::node_gate::{self, Stage};
+use crate::kube::node_gate::Stage;
 use crate::rollout::{Action, Node, Observed, Plan, RolloutRule};
 
 /// The time in which another rollout takes back a cordon that came together with ours.
@@ -31,7 +31,7 @@ impl NodeRollout {
 
     /// Asks the gates for each cordon and each update. A closed gate stops them all.
     pub(super) async fn ask_gates(&self, plan: &mut Plan, seen: &mut Seen, now: Timestamp) {
-        let Some(rule) = self.closed_gate(plan, seen).await else { return };
+        let Some(rule) = self.closed_gate(plan, seen, now).await else { return };
         let Seen { observed, nodes, postponed, .. } = seen;
         for (place, name, drain) in updates(plan, observed) {
             plan.actions[place] = keep_drained(name.clone());
@@ -47,7 +47,12 @@ impl NodeRollout {
         plan.find(Severity::Warning, rule);
     }
 
-    async fn closed_gate(&self, plan: &mut Plan, seen: &Seen) -> Option<RolloutRule> {
+    async fn closed_gate(
+        &self,
+        plan: &mut Plan,
+        seen: &Seen,
+        now: Timestamp,
+    ) -> Option<RolloutRule> {
         let mut unanswered = Vec::new();
         for action in plan.actions.iter().filter(|action| takes_node(action, &seen.observed)) {
             if let Some(why) = seen.common_problem.clone() {
@@ -59,7 +64,7 @@ impl NodeRollout {
             let Some(node) = action.node().and_then(|name| seen.nodes.get(name)) else { continue };
             let is_update = matches!(action, Action::Update { .. });
             let stage = if is_update { Stage::AfterDrain } else { Stage::BeforeCordon };
-            match node_gate::pass(&self.drain.gates, node, stage, &self.client).await {
+            match self.drain.pass_gates(node, stage, now).await {
                 Ok(warnings) => unanswered.extend(warnings),
                 Err(rule) => return Some(rule),
             }

@@ -107,7 +107,7 @@ impl NodeRollout {
 
     /// Lists the pods of these workloads, with one request for each namespace or node. Also returns
     /// the workloads that have an exempt pod.
-    async fn pods_of<'a>(
+    pub(super) async fn pods_of<'a>(
         &self,
         owners: impl Iterator<Item = &'a Owner>,
     ) -> Result<(BTreeMap<Owner, Vec<Pod>>, BTreeSet<Owner>), ControllerError> {

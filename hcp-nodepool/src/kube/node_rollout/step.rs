@@ -11,7 +11,7 @@ use super::adjust::{self, drain_of};
 use super::observe::Seen;
 use super::record::{Lock, Record};
 use super::updates::Again;
-use super::workloads::{self, Stops};
+use super::workloads::{self, Stops, Workloads};
 use super::{IsOutdated, NodeRollout, NodeStep, POLL_INTERVAL};
 use crate::kube::controller::wait;
 use crate::kube::drain_record::DrainRecord;
@@ -41,7 +41,7 @@ impl NodeRollout {
         let stored = &record.content.updates;
         self.replica.returned.retain(|node| stored.is_running(node));
         let mut seen = self.observe(&mut record, is_outdated, now).await?;
-        let mut plan = self.rehearsed_plan(&mut seen, most, now).await?;
+        let mut plan = self.rehearsed_plan(&mut seen, &record.content.workloads, most, now).await?;
         self.meet_others(&mut plan, &seen, now);
         self.ask_gates(&mut plan, &mut seen, now).await;
         self.give_back(&mut plan, &mut seen, now);
@@ -58,6 +58,7 @@ impl NodeRollout {
     async fn rehearsed_plan(
         &self,
         seen: &mut Seen,
+        workloads: &Workloads,
         most: usize,
         now: Timestamp,
     ) -> Result<Plan, ControllerError> {
@@ -75,17 +76,24 @@ impl NodeRollout {
                 let is_end = hopeless.count()
                     == nodes.iter().filter(|node| node.revision != *revision).count();
                 for rule in obstacles {
-                    plan.find(if is_end { Severity::Refusal } else { Severity::Warning }, rule);
+                    let severity = match rule {
+                        _ if is_end => Severity::Refusal,
+                        RolloutRule::LastReadyPod { .. } => Severity::Notice,
+                        _ => Severity::Warning,
+                    };
+                    plan.find(severity, rule);
                 }
                 return Ok(plan);
             }
-            for state in &mut seen.observed.nodes {
-                if new.contains(&state.name) {
-                    let (_, obstacle) =
-                        self.drain.rehearse(&state.name, &mut seen.nodes, now).await?;
-                    state.protected = obstacle.is_some();
-                    obstacles.extend(obstacle);
+            for name in new {
+                let (_, mut obstacle) = self.drain.rehearse(&name, &mut seen.nodes, now).await?;
+                if obstacle.is_none() {
+                    obstacle = self.last_ready_pod(&name, workloads, seen, now).await?;
                 }
+                for state in seen.observed.nodes.iter_mut().filter(|state| state.name == name) {
+                    state.protected = obstacle.is_some();
+                }
+                obstacles.extend(obstacle);
             }
         }
     }

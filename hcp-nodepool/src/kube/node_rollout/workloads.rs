@@ -17,7 +17,7 @@ use crate::drain::{controller_of, covers, has_finished, is_ready, is_static, is_
 use crate::rollout::{Plan, RolloutRule};
 
 /// The time in which an evicted pod is usually replaced. A recovered workload is watched for as long.
-const USUAL_START: SignedDuration = SignedDuration::from_mins(5);
+pub(super) const USUAL_START: SignedDuration = SignedDuration::from_mins(5);
 /// The time in which a controller creates a missing pod.
 const CREATION: SignedDuration = SignedDuration::from_mins(2);
 /// A container without a probe is ready for a moment before each crash.
@@ -152,6 +152,27 @@ impl Workloads {
         due
     }
 
+    /// Returns the workloads without a budget that have lost pods on other nodes than `except`. Each has
+    /// its earlier number of ready pods, and the time since which it is degraded. `drain_of` gives the
+    /// start of a node's drain.
+    pub(super) fn degraded(
+        &self,
+        except: &str,
+        drain_of: impl Fn(&str) -> Option<Timestamp>,
+    ) -> BTreeMap<Owner, (usize, Timestamp)> {
+        let mut degraded = BTreeMap::new();
+        for tracked in self.0.iter().filter(|tracked| !tracked.is_awaited) {
+            let since = match tracked.state {
+                Some((is_well, since)) => (!is_well).then_some(since),
+                None => tracked.nodes.iter().filter_map(|node| drain_of(node)).max(),
+            };
+            if let Some(since) = since.filter(|_| tracked.nodes.iter().any(|node| node != except)) {
+                degraded.insert(tracked.owner.clone(), (tracked.ready, since));
+            }
+        }
+        degraded
+    }
+
     pub(super) fn forget(&mut self, owner: &Owner) {
         self.0.retain(|tracked| tracked.owner != *owner);
     }
@@ -245,7 +266,7 @@ pub(super) fn is_alive(pod: &Pod) -> bool {
     !has_finished(pod) && pod.metadata.deletion_timestamp.is_none()
 }
 
-fn serves(pod: &Pod) -> bool {
+pub(super) fn serves(pod: &Pod) -> bool {
     is_alive(pod) && is_ready(pod)
 }
 

@@ -8,7 +8,7 @@ use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{Node as KubeNode, Pod};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 
-use super::{Listed, Nodes, PARALLEL, has_drain, named};
+use super::{Listed, Nodes, PARALLEL, named};
 use crate::drain::{self, Budgets, Drain, DrainState, PodStep, Skip, Step};
 use crate::kube::drain_record::DrainRecord;
 use crate::kube::outlook::Outlook;
@@ -16,9 +16,10 @@ use crate::kube::placement::{has_passed_cordon, has_returned};
 use crate::kube::pod_choice::{NodePods, PodChoice};
 use crate::kube::postponed::Postponed;
 use crate::kube::{ControllerError, tenant, volumes};
-use crate::node::{is_cordoned, responds};
+use crate::node::responds;
 
 /// The way in which the controller or a rollout drains.
+#[expect(clippy::struct_excessive_bools, reason = "the rules are independent")]
 pub(in crate::kube) struct DrainRules<'a> {
     /// The `NodeRollout`, or `None` for the controller.
     pub(in crate::kube) owner: Option<&'a str>,
@@ -34,6 +35,7 @@ pub(in crate::kube) struct DrainRules<'a> {
     /// The only node to read.
     pub(in crate::kube) only: Option<&'a str>,
     pub(in crate::kube) blocks_scale_down: bool,
+    pub(in crate::kube) deletes_before_end: bool,
 }
 
 impl Nodes {
@@ -47,7 +49,7 @@ impl Nodes {
         nodes.blocks_scale_down = rules.blocks_scale_down;
         nodes.owner = rules.owner.map(str::to_owned);
         let draining = nodes.all.iter().filter(|(_, node)| {
-            has_drain(node) && is_cordoned(node) && (rules.has_limit || (rules.is_ours)(node))
+            DrainRecord(node).is_current() && (rules.has_limit || (rules.is_ours)(node))
         });
         let draining: Vec<_> = draining.map(|(name, _)| name.clone()).collect();
         if draining.is_empty() {
@@ -141,6 +143,9 @@ impl Nodes {
             if is_ours { plan(shared, started) } else { plan(&mut Budgets::new(budgets), started) };
         if has_unasked_pods(node, &drain, pods, now) {
             drain = plan(&mut Budgets::new(budgets), now);
+        }
+        if rules.deletes_before_end && is_ours {
+            drain.delete_before_end(pods, rules.choice.grace, now);
         }
         for pod in &mut drain.pods {
             if matches!(pod.step, Step::Evict | Step::Blocked(_)) {

@@ -8,6 +8,7 @@ mod pods;
 mod refusals;
 mod released;
 mod replicas;
+mod second_actor;
 mod seeded_drains;
 mod single;
 mod webhook;
@@ -118,7 +119,7 @@ async fn a_drain_may_time_out() -> Result {
     pod["metadata"]["labels"] = json!({});
     let pods = Api::<Pod>::default_namespaced(client.clone());
     pods.create(&PostParams::default(), &typed(&pod)?).await?;
-    let mut rollout = cluster.rollout(client, 1).with_drain_timeout(SignedDuration::from_mins(4));
+    let mut rollout = cluster.rollout(client, 1).with_force_after(Duration::from_secs(240));
     let start = now();
     // The time begins with the first eviction, in the second step.
     for minute in 0..=5 {
@@ -167,7 +168,7 @@ async fn a_rollout_may_die_after_any_write() -> Result {
         let time = later(i64::try_from(pass)?);
         let step = async |client: Client| {
             let rollout = cluster.rollout(&client, 1);
-            rollout.with_repeat_after(SignedDuration::from_secs(50)).step(is_outdated, time).await
+            rollout.with_lost_update_timeout(Duration::from_secs(50)).step(is_outdated, time).await
         };
         // A step has at most three writes, so three of four steps die if they have something to do.
         let step = killed_after_write(client, 1 + pass % 4, step).await.transpose()?;

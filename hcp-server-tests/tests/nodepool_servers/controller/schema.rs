@@ -1,6 +1,7 @@
 //! A strategy and the outcome of a drain in a custom resource of the host.
 
 use hcp_core::schemars::{self, JsonSchema};
+use hcp_core::version::{ClusterVersions, SkewStatus};
 use hcp_nodepool::drain::Drain;
 use hcp_nodepool::kube::{DrainOutcome, DrainPhase};
 use hcp_nodepool::rollout::Strategy;
@@ -70,10 +71,12 @@ async fn the_api_server_keeps_each_strategy_and_refuses_what_cannot_be_read() ->
 struct ReportSpec {
     outcomes: Vec<DrainOutcome>,
     drain: Drain,
+    versions: ClusterVersions,
+    skew: SkewStatus,
 }
 
 #[tokio::test]
-async fn the_api_server_keeps_a_drain_and_its_outcome() -> Result {
+async fn the_api_server_keeps_a_drain_its_outcome_and_a_skew() -> Result {
     let server = SERVER.share().await?;
     server.env.install_crds(&[Report::crd()]).await?;
     let pods = [json!("Evict"), json!({ "Blocked": ["db"] }), json!({ "Skip": "Late" })]
@@ -81,7 +84,13 @@ async fn the_api_server_keeps_a_drain_and_its_outcome() -> Result {
     let drain: Drain = typed(&json!({ "started": now(), "state": "Waiting", "pods": pods }))?;
     let frozen = include_str!("../../../../hcp-nodepool/tests/data/drain-outcome.json");
     let outcomes = vec![serde_json::from_str(frozen)?, DrainOutcome::new(DrainPhase::Drained)];
-    let report = Report::new("a", ReportSpec { outcomes, drain });
+    let mut versions = ClusterVersions::default();
+    versions.add(&json!({ "gitVersion": "v1.31.2" }));
+    let metadata = json!({ "name": "a", "labels": { "node-role.kubernetes.io/master": "" } });
+    let status = json!({ "nodeInfo": { "kubeletVersion": "v1.26.0" } });
+    versions.add(&json!({ "kind": "Node", "metadata": metadata, "status": status }));
+    let skew = versions.assess(None);
+    let report = Report::new("a", ReportSpec { outcomes, drain, versions, skew });
     let stored = Api::all(server.client.clone()).create(&PostParams::default(), &report).await?;
     assert_eq!(stored.spec, report.spec);
     assert_eq!(json!(stored.spec.outcomes[0]), frozen.parse::<Value>()?);

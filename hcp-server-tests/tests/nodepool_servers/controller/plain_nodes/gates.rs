@@ -74,7 +74,7 @@ async fn two_rollouts_name_each_other_and_one_goes_first() -> Result {
 }
 
 #[tokio::test]
-#[expect(deprecated, reason = "released programs call `run`")]
+#[expect(deprecated, reason = "released programs call `run` and `step`")]
 async fn a_single_drain_says_why_it_waits_gives_its_node_back_and_is_undone() -> Result {
     let server = SERVER.share().await?;
     let client = &server.client;

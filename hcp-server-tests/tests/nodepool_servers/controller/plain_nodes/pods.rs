@@ -21,10 +21,10 @@ async fn an_update_waits_a_limited_time_for_volumes_to_detach() -> Result {
     };
     report("disk-1", &["stuck"], &["stuck"]).await?;
     let at = async |minutes| {
-        let limit = SignedDuration::from_mins(5);
+        let limit = Duration::from_secs(300);
         cluster
             .rollout(client, 2)
-            .with_volume_timeout(limit)
+            .with_detach_timeout(limit)
             .step(is_outdated, later(minutes))
             .await
     };
@@ -52,7 +52,7 @@ async fn a_protected_pod_keeps_its_node_and_outlasts_the_timeout() -> Result {
         .rollout(client, 1)
         .with_protected_pods(is_bare)
         .with_spared_pods(|pod| pod.name_any() == "guard-spared")
-        .with_drain_timeout(SignedDuration::from_mins(4));
+        .with_force_after(Duration::from_secs(240));
     assert!(finds(&steps(&mut rollout, 1).await?.plan, "pods-protected"));
     assert_eq!(cluster.out_of_service().await?, ["guard-1"]);
 

@@ -89,7 +89,7 @@ async fn an_update_that_0_1_1_has_recorded_is_continued() -> Result {
     maps.create(&PostParams::default(), &typed(&map)?).await?;
 
     assert!(steps(&mut cluster.rollout(client, 1), 2).await?.drained.is_empty());
-    let mut rollout = cluster.rollout(client, 1).with_repeat_after(SignedDuration::ZERO);
+    let mut rollout = cluster.rollout(client, 1).with_lost_update_timeout(Duration::ZERO);
     for node in ["former-1", "former-0"] {
         assert_eq!(steps(&mut rollout, 3).await?.drained, [node]);
         cluster.reboot(node, "new").await?;

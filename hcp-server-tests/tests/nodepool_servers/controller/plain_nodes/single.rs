@@ -1,5 +1,10 @@
 //! The drain of one node: filters, final outcomes, limits and precautions.
 
+#![expect(
+    deprecated,
+    reason = "released programs call `step` and `run`, which share each turn with `turn`"
+)]
+
 use hcp_nodepool::drain::is_bare;
 use hcp_nodepool::kube::{
     DrainPhase, DrainReason, DrainStatus, Gate, GateError, NodeDrain, Precaution,
@@ -127,6 +132,83 @@ async fn drained_is_final_while_the_cordon_holds() -> Result {
 }
 
 #[tokio::test]
+async fn an_old_record_does_not_count_for_the_cordon_of_a_person() -> Result {
+    let server = SERVER.share().await?;
+    let site = Site::new(&server.client, "stale").await?;
+    let set_cordon = async |manager: &str, patch: Value| {
+        let params = PatchParams { field_manager: Some(manager.into()), ..Default::default() };
+        site.cluster.nodes.patch(&site.node, &params, &Patch::Merge(patch)).await
+    };
+    // 0.1.4 has no field manager of its own, and does not record the manager of the cordon.
+    let times = ["started", "continued", "ended", "newest-pod"];
+    let mut record: Value = times
+        .iter()
+        .map(|name| (format!("hcp-nodepool/drain-{name}"), now().to_string()))
+        .collect();
+    record["hcp-nodepool/drain-owner"] = "host".into();
+    let released =
+        json!({ "metadata": { "annotations": record }, "spec": { "unschedulable": true } });
+    for is_released in [false, true] {
+        if is_released {
+            set_cordon("unknown", released.clone()).await?;
+            assert!(site.drain().turn(&site.node, now()).await?.is_drained());
+        }
+        assert!(matches!(site.steps(&site.drain(), 0..2).await?, DrainStatus::Drained { .. }));
+        set_cordon("kubectl", json!({ "spec": { "unschedulable": null } })).await?;
+        site.run("broker", json!({ "spec": { "tolerations": [{ "operator": "Exists" }] } }))
+            .await?;
+        set_cordon("kubectl", json!({ "spec": { "unschedulable": true } })).await?;
+        let other = NodeDrain::plain(server.client.clone(), "other");
+        assert_ne!(other.dry_run(&site.node, now()).await?.reason, Some(DrainReason::OtherOwner));
+        let status = site.steps(&site.drain(), 2..4).await?;
+        assert_eq!(site.evicted().await?, ["broker"], "{status}");
+        site.drain().undo(&site.node).await?;
+        assert!(site.is_cordoned().await?);
+        site.end("broker").await?;
+        site.cluster.nodes.uncordon(&site.node).await?;
+        site.cluster.assert_no_trace().await?;
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn the_outcome_quotes_the_budget_and_a_throttling_server() -> Result {
+    let server = SERVER.share().await?;
+    let site = Site::new(&server.client, "quoted").await?;
+    site.run("db", json!({})).await?;
+    let inner = server.client.clone();
+    let throttling = tower::service_fn(move |request: http::Request<kube::client::Body>| {
+        let inner = inner.clone();
+        async move {
+            if !request.uri().path().ends_with("/eviction") {
+                return inner.send(request).await;
+            }
+            let words = b"Too many requests, please try again later.".to_vec();
+            Ok(http::Response::builder().status(429).body(words.into()).expect("a response"))
+        }
+    });
+    let drain = NodeDrain::plain(Client::new(throttling, "default"), "host");
+    let says = async |words: &str| {
+        let status = site.steps(&drain, 0..3).await?;
+        assert!(status.to_string().contains(words), "{status}");
+        Result::Ok(())
+    };
+    says("Too many requests").await?;
+    site.block_all().await?;
+    says("2 of its 3 pods are healthy, and 2 must be").await?;
+    let condition = json!({
+        "type": "DisruptionAllowed", "status": "False", "lastTransitionTime": "2027-01-01T00:00:00Z",
+        "reason": "SyncFailed", "message": "found no controllers for pod db",
+    });
+    let status = Patch::Merge(
+        json!({ "status": { "conditions": [condition], "observedGeneration": null } }),
+    );
+    let budgets = Api::<PodDisruptionBudget>::namespaced(server.client.clone(), "quoted");
+    budgets.patch_status("all", &PatchParams::default(), &status).await?;
+    says("SyncFailed: found no controllers for pod db").await
+}
+
+#[tokio::test]
 async fn patience_begins_after_the_grace_period() -> Result {
     let server = SERVER.share().await?;
     let site = Site::new(&server.client, "grace").await?;
@@ -221,6 +303,50 @@ async fn a_deadline_fails_and_a_forced_end_is_incomplete_on_time() -> Result {
     let outcome = futures_util::FutureExt::boxed(late.finish(&site.node, |_| {})).await?;
     assert_eq!(outcome.phase, DrainPhase::Failed);
     site.cluster.assert_no_trace().await
+}
+
+#[tokio::test]
+async fn blocked_pods_are_deleted_in_time_only_on_request() -> Result {
+    let server = SERVER.share().await?;
+    let site = Site::new(&server.client, "deleting").await?;
+    site.run("slow", json!({})).await?;
+    site.run("quick", json!({ "spec": { "terminationGracePeriodSeconds": 60 } })).await?;
+    site.block_all().await?;
+    let forcing =
+        NodeDrain::plain(server.client.clone(), "host").with_force_after(Duration::from_secs(600));
+    let deleting = forcing.clone().with_deletion_before_forced_end();
+    // The time begins with the second turn.
+    for (drain, minutes, deleted) in [
+        (&deleting, 0..6, &[][..]),
+        (&forcing, 6..8, &[]),
+        (&deleting, 8..10, &["slow"]),
+        (&deleting, 10..11, &["quick", "slow"]),
+    ] {
+        let status = site.steps(drain, minutes).await?;
+        assert_eq!(site.evicted().await?, deleted, "{status}");
+    }
+    assert_eq!(site.pods.get("quick").await?.metadata.deletion_grace_period_seconds, Some(60));
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_gate_can_wait_for_the_cordon_and_cannot_delay_a_deadline() -> Result {
+    let server = SERVER.share().await?;
+    let site = Site::new(&server.client, "reaction").await?;
+    let hanging = site.drain().with_gate(Gate::from_fn("hangs", |_| std::future::pending()));
+    let outcome = hanging.with_deadline(now()).turn(&site.node, now()).await?;
+    assert!(outcome.message.contains("has not answered by the deadline"), "{outcome}");
+
+    let gate = Gate::from_fn("storage", async |node| {
+        (json!(node.spec)["unschedulable"] == true)
+            .then_some(())
+            .ok_or_else(|| "no cordon".to_owned())
+    });
+    let status = site.steps(&site.drain().with_gate(gate.clone()), 0..2).await?;
+    assert!(status.to_string().contains("use `Gate::only_after_drain`"), "{status}");
+    let status = site.steps(&site.drain().with_gate(gate.only_after_drain()), 0..2).await?;
+    assert!(matches!(status, DrainStatus::Drained { .. }), "{status}");
+    Ok(())
 }
 
 #[tokio::test]
@@ -348,7 +474,6 @@ async fn a_silent_gate_is_passed_only_if_its_server_waits_for_the_drained_node()
 }
 
 #[tokio::test]
-#[expect(deprecated, reason = "released programs call `run`")]
 async fn the_released_sample_goes_on_with_a_pod_left_only_if_it_forces_the_end() -> Result {
     let server = SERVER.share().await?;
     let site = Site::new(&server.client, "sample").await?;

@@ -15,6 +15,7 @@ use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
 use super::*;
 
+pub(super) const HANGS: &str = "webhook-hangs";
 pub(super) const DENIAL: &str = "the operator will move this pod";
 
 /// Denies the evictions in each namespace `denied-CODE-…` with that status code, until it is dropped.
@@ -36,17 +37,30 @@ pub(super) async fn start(env: &KubeEnv) -> Result<JoinSet<()>> {
             connections.spawn(http1::Builder::new().serve_connection(stream, service_fn(review)));
         }
     });
+    register(env, &url, json!({})).await?;
+    Ok(running)
+}
+
+/// Never answers for an eviction in a namespace with the label [`HANGS`], until it is dropped.
+pub(super) async fn hang_in_labelled_namespaces(env: &KubeEnv) -> Result<TcpListener> {
+    let listener = TcpListener::bind("127.0.0.1:0").await?;
+    let url = format!("https://{}", listener.local_addr()?);
+    register(env, &url, json!({ "matchLabels": { HANGS: "yes" } })).await?;
+    Ok(listener)
+}
+
+async fn register(env: &KubeEnv, url: &str, namespaces: Value) -> Result {
     let configuration = json!({
         "apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingWebhookConfiguration",
         "metadata": { "name": "evictions" },
         "webhooks": [{
             "name": "evictions.example.com", "sideEffects": "None", "admissionReviewVersions": ["v1"],
             "clientConfig": { "url": url, "caBundle": ByteString(std::fs::read(env.pki().ca())?) },
+            "namespaceSelector": namespaces,
             "rules": [{ "apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods/eviction"] }],
         }],
     });
-    create(&env.client(), &configuration).await?;
-    Ok(running)
+    create(&env.client(), &configuration).await
 }
 
 /// Waits until the API server calls the webhook.

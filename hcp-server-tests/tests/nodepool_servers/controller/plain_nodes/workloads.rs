@@ -3,6 +3,43 @@
 use super::*;
 
 #[tokio::test]
+async fn the_last_ready_pod_of_a_degraded_workload_stays_for_a_while() -> Result {
+    let server = SERVER.share().await?;
+    let client = &server.client;
+    for (group, is_first_back) in [("last-back", true), ("last-out", false)] {
+        server::create_namespace(client, group).await?;
+        let cluster = Cluster::create(client, group, 2).await?;
+        let pods = Api::<Pod>::namespaced(client.clone(), group);
+        let run = async |name: &str, node: &str, ready: &str| {
+            let mut pod = pod_on(node, name);
+            pod["metadata"] =
+                json!({ "name": name, "ownerReferences": owned_by("ReplicaSet", "shop") });
+            pods.create(&PostParams::default(), &typed(&pod)?).await?;
+            let status = json!({ "status": { "phase": "Running", "conditions": [{ "type": "Ready", "status": ready }] } });
+            pods.patch_status(name, &PatchParams::default(), &Patch::Merge(status)).await?;
+            Result::Ok(())
+        };
+        let [first, second] = [0, 1].map(|number| format!("{group}-{number}"));
+        run("a", &first, "True").await?;
+        run("b", &second, "True").await?;
+        assert!(steps(&mut cluster.rollout(client, 1), 2).await?.drained.is_empty());
+        pods.delete("a", &DeleteParams::default().grace_period(0)).await?;
+        run("slow", "elsewhere", "False").await?;
+        assert_eq!(steps(&mut cluster.rollout(client, 1), 2).await?.drained, [&*first]);
+        if is_first_back {
+            cluster.report(&first, "new", true).await?;
+        }
+        let mut rollout = cluster.rollout(client, 2);
+        let waits = steps(&mut rollout, 4).await?.plan;
+        assert!(!cluster.out_of_service().await?.contains(&second), "{group}: {waits}");
+        assert!(finds(&waits, "last-ready-pod"), "{waits}");
+        let late = rollout.step(is_outdated, later(6)).await?.plan;
+        assert!(cluster.out_of_service().await?.contains(&second), "{group}: {late}");
+    }
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_rollout_neither_goes_on_nor_finishes_while_an_evicted_pod_is_not_back() -> Result {
     let server = SERVER.share().await?;
     let client = &server.client;
