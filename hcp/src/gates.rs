@@ -2,6 +2,7 @@
 //! asked, no node is cordoned.
 //!
 //! ```no_run
+//! # #[cfg(feature = "alerts")]
 //! # fn example(client: hcp::kube::Client, etcd: hcp::etcd::Client) -> Result<(), Box<dyn std::error::Error>> {
 //! use hcp::gates::{self, Alerts};
 //!
@@ -12,10 +13,13 @@
 //! # Ok(()) }
 //! ```
 
-#[cfg(feature = "alerts")]
+#[cfg(feature = "alert-gate")]
 mod alerts;
+#[cfg(feature = "etcd")]
 mod etcd_members;
+mod programs;
 
-#[cfg(feature = "alerts")]
+#[cfg(feature = "alert-gate")]
 pub use self::alerts::Alerts;
+#[cfg(feature = "etcd")]
 pub use self::etcd_members::etcd;

@@ -47,7 +47,8 @@
 //! | feature | adds |
 //! | --- | --- |
 //! | `age`, `signatures`, `compression`, `azure`, `gcs` | the features of `hcp-etcd` with these names: encrypted, signed and compressed backups, and more stores |
-//! | `alerts` | `gates::Alerts` and `usage::PrometheusApi`: holds rollouts and drains while alerts fire |
+//! | `alert-gate` | `gates::Alerts` and `usage::PrometheusApi`: holds rollouts and drains while alerts fire |
+//! | `alerts` | `alert-gate` and `etcd` |
 //! | `check` | `check`: checks manifests in files; with `runtime`, also live clusters |
 //! | `dump` | `dump`: collects objects, events and logs of a hosted cluster for support |
 //! | `etcd` | `etcd`: the crate `hcp-etcd`, which repairs etcd |
@@ -91,7 +92,7 @@ pub mod doctor;
 pub mod dump;
 #[cfg(any(feature = "runtime", feature = "upgrade"))]
 pub mod events;
-#[cfg(all(feature = "etcd", feature = "nodepool"))]
+#[cfg(any(feature = "alert-gate", all(feature = "etcd", feature = "nodepool")))]
 pub mod gates;
 #[cfg(feature = "incidents")]
 pub mod incidents;
@@ -99,7 +100,7 @@ pub mod incidents;
 pub mod runtime;
 #[cfg(any(feature = "runtime", feature = "upgrade"))]
 pub mod scaling;
-#[cfg(feature = "alerts")]
+#[cfg(feature = "alert-gate")]
 pub mod usage;
 
 #[cfg(any(feature = "dump", feature = "runtime"))]

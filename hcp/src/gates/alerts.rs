@@ -8,19 +8,23 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use hcp_core::Printable;
 use hcp_core::input::Input;
 use hcp_core::jiff::Timestamp;
-use hcp_nodepool::k8s_openapi::api::core::v1::Pod;
+use hcp_core::{Printable, redact};
 use hcp_nodepool::kube::{Gate, GateError};
-use serde_json::Value;
+use serde_json::{Value, json};
 use tokio::time::timeout;
 
+use super::programs::runs;
 use crate::usage::{PrometheusApi, PrometheusError};
 
 /// The times for the alerts, and for the check of the filter. Together they are below the timeout of a gate.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(16);
 const FILTER_TIMEOUT: Duration = Duration::from_secs(3);
+
+const WITHOUT_ALERTS: &str = "type=alert&exclude_alerts=true";
+/// The number of characters that are quoted from the error of a rule.
+const QUOTED: usize = 200;
 
 /// These alerts always fire, or only serve to inhibit others.
 const ALWAYS: [&str; 2] = ["Watchdog", "InfoInhibitor"];
@@ -53,7 +57,7 @@ impl Alerts {
     }
 
     /// Counts only alerts with this label. An alert needs each named label, with one of its values.
-    /// The external labels of Prometheus count as labels of each alert.
+    /// The external labels of Prometheus count as labels of each alert, also behind Thanos.
     #[must_use]
     pub fn matching(mut self, label: impl Into<String>, value: impl Into<String>) -> Self {
         self.labels.push((label.into(), value.into()));
@@ -75,10 +79,11 @@ impl Alerts {
         self.ask().await.map_err(|error| error.to_string())
     }
 
-    /// Returns a warning for each [wanted label](Self::matching) that no rule, series or external label
-    /// has. A [`Gate`] logs these warnings once. An Alertmanager knows no rules, so its filter is not checked.
+    /// Returns a warning if the server has no alerting rule, and for each [wanted label](Self::matching)
+    /// that no rule, series or external label has. A [`Gate`] logs these warnings once. An Alertmanager
+    /// knows no rules, so its filter is not checked.
     pub async fn filter_warnings(&self) -> Vec<String> {
-        if self.is_alertmanager || self.labels.is_empty() {
+        if self.is_alertmanager {
             return Vec::new();
         }
         self.unmatched_labels()
@@ -87,8 +92,14 @@ impl Alerts {
     }
 
     async fn unmatched_labels(&self) -> Result<Vec<String>, PrometheusError> {
+        let rules = self.api.json("v1/rules", WITHOUT_ALERTS, self.labels.is_empty()).await?;
+        if rules["status"] == "success" && rules_in(&rules).next().is_none() {
+            let warning = "the server has no alerting rule, so the gate for alerts is always open; check the URL, and the rule files of that server";
+            return Ok(vec![warning.to_owned()]);
+        } else if self.labels.is_empty() {
+            return Ok(Vec::new());
+        }
         let external = self.external_labels().await?;
-        let rules = self.api.json("v1/rules", "type=alert", false).await?;
         let mut warnings = Vec::new();
         for (label, value) in &self.labels {
             let is_in_rule =
@@ -107,7 +118,7 @@ impl Alerts {
         Ok(warnings)
     }
 
-    /// Prometheus adds these labels only when it sends an alert. Thanos has no such page, and has added them already.
+    /// Prometheus adds these labels only when it sends an alert. Thanos has no such page, and adds them to its rules.
     async fn external_labels(&self) -> Result<Value, PrometheusError> {
         let answer = self.api.json("v1/status/config", "", true).await?;
         let Some(text) = answer["data"]["yaml"].as_str() else { return Ok(Value::Null) };
@@ -122,7 +133,11 @@ impl Alerts {
         } else {
             ("v1/alerts", "")
         };
-        let is_start_checked = self.check_started().await?;
+        let is_start_checked = if self.is_alertmanager {
+            self.check_uptime().await?
+        } else {
+            self.check_rules().await?
+        };
         let answer = self.api.json(path, query, false).await.map_err(unknown)?;
         self.judge(&answer, &Value::Null)?;
         let lacks_label =
@@ -136,7 +151,7 @@ impl Alerts {
         self.check_pending(alerts, &external).await?;
         if !is_start_checked {
             tracing::warn!(
-                "a restart of the server may hide alerts, and is not checked; allow reading the rules of Prometheus, or the status of Alertmanager"
+                "a restart of the server, a rule that fails or an external label of Thanos may hide alerts, and is not checked; allow reading the rules of Prometheus, or the status of Alertmanager"
             );
         }
         // Thanos answers without the alerts of a server that it cannot reach.
@@ -156,6 +171,10 @@ impl Alerts {
         let list = list.map(items).ok_or_else(|| {
             GateError::Closed("the answer has no list of alerts; check the URL".to_owned())
         })?;
+        self.none_fires(list, external)
+    }
+
+    fn none_fires(&self, list: &[Value], external: &Value) -> Result<(), GateError> {
         let firing =
             list.iter().filter(|alert| alert["state"] != "pending" && self.counts(alert, external));
         joined(firing.map(name_of))
@@ -177,34 +196,51 @@ impl Alerts {
             && self.labels.iter().all(|(label, _)| has_any(label))
     }
 
-    /// A server that has just started lists no alerts, whatever the state of the cluster is.
-    /// Returns `false` if the server does not show its start.
-    async fn check_started(&self) -> Result<bool, GateError> {
-        let (path, query) = if self.is_alertmanager {
-            ("v2/status", "")
-        } else {
-            ("v1/rules", "type=alert&exclude_alerts=true")
-        };
-        let answer = self.api.json(path, query, true).await.map_err(unknown)?;
-        let why = if self.is_alertmanager {
-            #[expect(clippy::disallowed_methods, reason = "the released `check` takes no time")]
-            let now = Timestamp::now();
-            restart::resent_by(&answer, now).map(|time| {
-                format!("Alertmanager has just started, and may lack alerts; wait until {time:.0}")
-            })
-        } else {
-            let names =
-                rules_in(&answer).filter(|rule| rule["health"] == "unknown").filter_map(|rule| {
-                    // A series can add each label that the rule does not set.
-                    let may_have =
-                        |label: &str, value: &str| sets_label(rule, label, value) != Some(false);
-                    rule["name"].as_str().filter(|name| self.selects(name, may_have))
-                });
-            joined(names).map(|names| {
-                format!("Prometheus has not evaluated these alerts yet: {names}; wait for their interval, or ignore these alerts")
-            })
-        };
-        why.map_or_else(|| Ok(!answer.is_null()), |why| Err(GateError::Closed(why)))
+    /// An Alertmanager that has just started lists no alerts. Returns `false` if it does not show its start.
+    async fn check_uptime(&self) -> Result<bool, GateError> {
+        let status = self.api.json("v2/status", "", true).await.map_err(unknown)?;
+        #[expect(clippy::disallowed_methods, reason = "the released `check` takes no time")]
+        let now = Timestamp::now();
+        match restart::resent_by(&status, now) {
+            Some(time) => Err(GateError::Closed(format!(
+                "Alertmanager has just started, and may lack alerts; wait until {time:.0}"
+            ))),
+            None => Ok(!status.is_null()),
+        }
+    }
+
+    /// A rule that fails, or was not evaluated yet, lists no alerts. Returns `false` if the server does not show its rules.
+    async fn check_rules(&self) -> Result<bool, GateError> {
+        let query = if self.labels.is_empty() { WITHOUT_ALERTS } else { "type=alert" };
+        let answer = self.api.json("v1/rules", query, true).await.map_err(unknown)?;
+        let alerts: Vec<_> = rules_in(&answer).flat_map(alerts_with_labels).collect();
+        self.none_fires(&alerts, &Value::Null)?;
+        let mut unevaluated = Vec::new();
+        let mut failing = Vec::new();
+        for rule in rules_in(&answer) {
+            // A series can add each label that the rule does not set.
+            let may_have = |label: &str, value: &str| sets_label(rule, label, value) != Some(false);
+            let name = rule["name"].as_str().filter(|name| self.selects(name, may_have));
+            match (name, rule["health"].as_str()) {
+                (Some(name), Some("unknown")) => unevaluated.push(name),
+                (Some(name), Some("err")) => {
+                    let error = redact::text(rule["lastError"].as_str().unwrap_or("no message"));
+                    let error: String = error.chars().take(QUOTED).collect();
+                    failing.push(format!("{name} ({error})"));
+                }
+                _ => {}
+            }
+        }
+        if let Some(rules) = joined(failing.iter().map(String::as_str)) {
+            return Err(GateError::Closed(format!(
+                "these alerts are unknown, because their rules fail: {rules}; repair the rules, or ignore these alerts"
+            )));
+        } else if let Some(names) = joined(unevaluated.into_iter()) {
+            return Err(GateError::Closed(format!(
+                "Prometheus has not evaluated these alerts yet: {names}; wait for their interval, or ignore these alerts"
+            )));
+        }
+        Ok(!answer.is_null())
     }
 
     /// A restart makes firing alerts pending. The series `ALERTS` has their earlier state.
@@ -262,14 +298,13 @@ fn sets_label(rule: &Value, label: &str, value: &str) -> Option<bool> {
     set.as_str().map(|set| set == value || set.contains("{{"))
 }
 
-/// Returns `true` if a container or its image has one of these names.
-fn runs(pod: &Pod, programs: &[&str]) -> bool {
-    pod.spec.iter().flat_map(|spec| &spec.containers).any(|container| {
-        let image = container
-            .image
-            .as_deref()
-            .and_then(|image| image.rsplit('/').next()?.split([':', '@']).next());
-        programs.iter().any(|program| container.name == *program || image == Some(program))
+/// Returns the alerts of a rule, each with the labels that only its rule has. Thanos adds its
+/// external labels to rules, but not to alerts.
+fn alerts_with_labels(rule: &Value) -> impl Iterator<Item = Value> {
+    items(&rule["alerts"]).iter().map(|alert| {
+        let mut labels = rule["labels"].as_object().cloned().unwrap_or_default();
+        labels.extend(alert["labels"].as_object().cloned().unwrap_or_default());
+        json!({ "labels": labels, "state": alert["state"] })
     })
 }
 
@@ -313,8 +348,6 @@ impl From<Alerts> for Gate {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     #[test]

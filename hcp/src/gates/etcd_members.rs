@@ -1,7 +1,9 @@
 //! The gate for etcd: finds the node of each member.
 
-use std::collections::BTreeMap;
-use std::net::IpAddr;
+mod pods;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use hcp_core::kube::api::{Api, ListParams};
 use hcp_core::kube::core::{Selector, SelectorExt as _};
@@ -14,24 +16,32 @@ use hcp_nodepool::k8s_openapi::api::core::v1::{Node, Pod};
 use hcp_nodepool::k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use hcp_nodepool::kube::{Gate, GateError};
 
+use self::pods::node_of;
+
 /// The memory for one list, in bytes.
 const MEMORY: usize = 64 << 20;
 
 /// The members whose place is known.
 type Places = BTreeMap<MemberId, MemberPlace>;
 
+/// For each node that had a pod of etcd before its cordon: the members that answered then, and were not found.
+type Suspects = Mutex<BTreeMap<String, BTreeSet<MemberId>>>;
+
 /// Returns a gate that is open while etcd [can lose](Diagnosis::can_lose_members) the next node.
 ///
-/// A member is found by its name or its peer URL, among the nodes and the pods. A member that is
-/// not found may run on any node.
+/// A member is found by its name or its peer URL, among the nodes and the pods. With the permission
+/// `list` for `services`, the gate also follows a Service for each member. A member that is not found
+/// may run on any node, unless that member has stopped while the drain evicted a pod of etcd.
 ///
 /// The gate does not know of a node that is about to reboot. So the nodes of etcd need the label of
 /// a control-plane node, or a rollout that takes one node at a time.
 #[must_use]
 pub fn etcd(client: Client) -> Gate {
+    let suspects = Arc::new(Suspects::default());
     Gate::from_check("etcd", async move |node, cluster| {
         let diagnosis = Box::pin(client.diagnose()).await;
-        Box::pin(check(&diagnosis, &node, cluster.as_ref())).await.map_err(GateError::Closed)
+        let checking = check(&diagnosis, &node, cluster.as_ref(), &suspects);
+        Box::pin(checking).await.map_err(GateError::Closed)
     })
 }
 
@@ -39,6 +49,7 @@ async fn check(
     diagnosis: &Diagnosis,
     node: &Node,
     cluster: Option<&kube::Client>,
+    suspects: &Suspects,
 ) -> Result<(), String> {
     let Some((cluster, list)) = cluster.zip(diagnosis.membership.as_ref()) else {
         return diagnosis.can_lose(&names_of(node)).map_err(|why| why.to_string());
@@ -62,6 +73,8 @@ async fn check(
             .await
             .map_err(unread)?;
     }
+    let stopped = stopped_by_drain(diagnosis, &places, node, cluster, suspects).await;
+    places.extend(stopped.map_err(unread)?.map(|id| (id, MemberPlace::Here)));
     judge(&places).map_err(|why| {
         let unknown = list.members.iter().find(|member| !places.contains_key(&member.id));
         unknown.map_or_else(
@@ -69,6 +82,42 @@ async fn check(
             |member| format!("no node was found for member {}; {why}", member.name),
         )
     })
+}
+
+/// Returns the member without a place that has stopped since the cordon, if the drain has evicted
+/// a pod of etcd. Before the cordon, this notes the members that may be in such a pod.
+async fn stopped_by_drain(
+    diagnosis: &Diagnosis,
+    places: &Places,
+    node: &Node,
+    cluster: &kube::Client,
+    suspects: &Suspects,
+) -> kube::Result<Option<MemberId>> {
+    let name = node.name_any();
+    let lock = || suspects.lock().unwrap_or_else(PoisonError::into_inner);
+    let healthy = diagnosis.members.iter().filter(|member| member.is_healthy_voter());
+    let healthy: BTreeSet<_> = healthy.filter_map(|member| member.id).collect();
+    if is_cordoned(node) {
+        let before = lock().get(&name).cloned().unwrap_or_default();
+        let mut stopped = before.difference(&healthy).filter(|id| !places.contains_key(id));
+        let stopped = stopped.next().copied();
+        return Ok(match stopped {
+            Some(_) if pods::has_evictable_etcd(&name, cluster).await? => None,
+            stopped => stopped,
+        });
+    }
+    let mut unplaced = healthy;
+    unplaced.retain(|id| !places.contains_key(id));
+    if !unplaced.is_empty() && pods::has_evictable_etcd(&name, cluster).await? {
+        lock().insert(name, unplaced);
+    } else {
+        lock().remove(&name);
+    }
+    Ok(None)
+}
+
+fn is_cordoned(node: &Node) -> bool {
+    node.spec.as_ref().is_some_and(|spec| spec.unschedulable == Some(true))
 }
 
 /// Finds the members that run on the node itself, or in a pod of any node.
@@ -84,7 +133,7 @@ async fn find_in_pods(
             places.insert(member.id, MemberPlace::Here);
             continue;
         }
-        let pods = pods_of(member, cluster).await?;
+        let pods = pods::of_member(member, cluster).await?;
         if let Some(pod) = pods.iter().find(|pod| node_of(pod) == node.metadata.name.as_deref()) {
             places.insert(member.id, MemberPlace::Here);
             here.push((member.id, pod.clone()));
@@ -93,8 +142,7 @@ async fn find_in_pods(
         }
     }
     // A budget makes the members move in turn. The question after the drain sees what has stayed.
-    let is_cordoned = node.spec.as_ref().is_some_and(|spec| spec.unschedulable == Some(true));
-    if here.len() > 1 && !is_cordoned {
+    if here.len() > 1 && !is_cordoned(node) {
         let budgets =
             list_within(&Api::all(cluster.clone()), &ListParams::default(), MEMORY, Some).await?;
         if budgets.iter().any(|budget| here.iter().all(|(_, pod)| evicts_in_turn(budget, pod))) {
@@ -104,40 +152,6 @@ async fn find_in_pods(
         }
     }
     Ok(places)
-}
-
-/// Returns the scheduled pods that a peer URL may mean: by their address, or as `POD.SERVICE` or `POD.NAMESPACE`.
-async fn pods_of(member: &ListedMember, cluster: &kube::Client) -> kube::Result<Vec<Pod>> {
-    let mut pods = Vec::new();
-    for host in member.peer_hosts() {
-        let is_address = host.parse::<IpAddr>().is_ok();
-        let mut labels = host.split('.');
-        let name = labels.next().unwrap_or_default();
-        let domain = labels.next();
-        let namespace = labels.next();
-        let is_meant = |pod: &Pod| {
-            let own = pod.metadata.namespace.as_deref();
-            let service = pod.spec.as_ref().and_then(|spec| spec.subdomain.as_deref());
-            let is_named = domain.is_some()
-                && (domain == own
-                    || (domain == service && (namespace.is_none() || namespace == own)));
-            node_of(pod).is_some() && (is_address || is_named)
-        };
-        let field = if is_address {
-            format!("status.podIP={host}")
-        } else {
-            format!("metadata.name={name}")
-        };
-        let which = ListParams::default()
-            .fields(&format!("{field},status.phase!=Succeeded,status.phase!=Failed"));
-        pods.extend(
-            list_within(&Api::all(cluster.clone()), &which, MEMORY, |pod| {
-                Some(pod).filter(is_meant)
-            })
-            .await?,
-        );
-    }
-    Ok(pods)
 }
 
 /// Returns `true` if the budget covers the pod, and lets exactly one of its pods be down.
@@ -154,10 +168,6 @@ fn evicts_in_turn(budget: &PodDisruptionBudget, pod: &Pod) -> bool {
             .status
             .as_ref()
             .is_some_and(|status| count(status.expected_pods) - count(status.desired_healthy) == 1)
-}
-
-fn node_of(pod: &Pod) -> Option<&str> {
-    pod.spec.as_ref()?.node_name.as_deref()
 }
 
 fn names_of(node: &Node) -> Vec<&str> {

@@ -10,8 +10,7 @@ use std::{fmt, fs, io};
 #[cfg(feature = "usage")]
 use hcp_core::input::Input;
 use hcp_core::input::InputError;
-use hcp_core::{Printable, Reloading};
-use hcp_etcd::ServerVerifier;
+use hcp_core::{Printable, Reloading, ServerVerifier};
 #[cfg(feature = "usage")]
 use hcp_metrics::usage::Usage;
 use reqwest::Url;

@@ -129,6 +129,82 @@ async fn the_answers_of_thanos_and_of_openshift_are_understood() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_external_labels_of_thanos_are_in_the_rules() {
+    let alert = json!({ "labels": { "alertname": "Down" }, "state": "firing" });
+    let rule =
+        json!({ "name": "Down", "health": "ok", "labels": { "site": "east" }, "alerts": [alert] });
+    let data = |data| (200, json!({ "status": "success", "data": data }));
+    for (site, is_open) in [("east", false), ("west", true)] {
+        let rules = data(json!({ "groups": [{ "rules": [rule] }] }));
+        let answers = vec![rules, data(json!({ "alerts": [alert] })), (404, Value::Null)];
+        let answer = Alerts::of_prometheus(answering(answers)).matching("site", site).check().await;
+        assert_eq!(answer.is_ok(), is_open, "{answer:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_rule_that_fails_closes_the_gate_and_a_server_without_rules_is_named() {
+    let program = PrometheusProgram::find(3).or_else(|_| PrometheusProgram::find(2)).unwrap();
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, "groups: []").unwrap();
+    let config = json!({ "rule_files": [file.path()] }).to_string();
+    let mut prometheus = Prometheus::start(&program, &config).await.unwrap();
+    let alerts = Alerts::of_prometheus(api(&prometheus.url()));
+    let warnings = alerts.filter_warnings().await.concat();
+
+    // Prometheus clears the alerts of a rule that exceeds the limit of its group.
+    let two = r#"vector(1) or label_replace(vector(1), "second", "yes", "", "")"#;
+    let rules = json!([{ "alert": "Down", "expr": two, "labels": { "severity": "page" } }]);
+    let group = json!({ "name": "a", "interval": "1s", "limit": 1, "rules": rules });
+    std::fs::write(&file, json!({ "groups": [group] }).to_string()).unwrap();
+    prometheus.restart(&program).await.unwrap();
+    closes_with(&alerts, "Down (exceeded limit of 1").await;
+    assert_eq!(alerts.clone().matching("severity", "info").check().await, Ok(()));
+    assert_eq!(alerts.ignoring("Down").check().await, Ok(()));
+    assert!(warnings.contains("has no alerting rule"), "{warnings}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_gate_for_etcd_lets_a_node_go_whose_member_the_drain_has_stopped() {
+    let env = KubeEnv::builder().start().await.unwrap();
+    let client = env.client();
+    let pods = Api::<Pod>::default_namespaced(client.clone());
+    // The peer URLs name no pod. Pods with other names leave only the gate's memory.
+    for prefix in ["etcd", "unknown"] {
+        let etcd = EtcdCluster::builder().plaintext().start().await.unwrap();
+        for number in 0..3 {
+            let spec = json!({ "nodeName": format!("node-{number}"), "containers": [{ "name": "etcd", "image": "a" }] });
+            let pod = json!({ "metadata": { "name": format!("{prefix}-{number}") }, "spec": spec });
+            pods.create(&PostParams::default(), &from_value(pod).unwrap()).await.unwrap();
+        }
+        let urls: Vec<_> = (0..3).map(|i| etcd.declared(i).client_url.to_string()).collect();
+        let members = hcp::etcd::Client::discover(&urls, hcp::etcd::ClientOptions::default());
+        let members = Box::pin(members).await.unwrap();
+        let node = |name: &str, is_cordoned: bool| {
+            let node =
+                json!({ "metadata": { "name": name }, "spec": { "unschedulable": is_cordoned } });
+            from_value::<Node>(node).unwrap()
+        };
+        let opens = async |gate: &Gate, node: Node| {
+            let is_open = async || gate.ask(&node, Some(&client)).await.ok();
+            Box::pin(eventually("an open gate", CHANGE_TIMEOUT, is_open)).await.unwrap();
+        };
+        let gate = hcp::gates::etcd(members.clone());
+        opens(&gate, node("node-0", false)).await;
+        opens(&gate, node("node-1", false)).await;
+        let at_once = kube::api::DeleteParams::default().grace_period(0);
+        pods.delete(&format!("{prefix}-0"), &at_once).await.unwrap();
+        etcd.kill(0).await.unwrap();
+        opens(&gate, node("node-0", true)).await;
+        assert!(gate.ask(&node("node-1", true), Some(&client)).await.is_err());
+        if prefix == "etcd" {
+            opens(&hcp::gates::etcd(members), node("node-0", true)).await;
+        }
+        pods.delete_collection(&at_once, &ListParams::default()).await.unwrap();
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_restart_that_cannot_be_checked_is_named() {
     let empty = json!({ "status": "success", "data": { "alerts": [], "groups": [] } });
     for (code, is_named) in [(403, true), (200, false)] {
