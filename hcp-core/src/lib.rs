@@ -1,10 +1,29 @@
-//! The objects and the rules of hosted control planes (`OpenShift` `HyperShift`).
+//! Checks the version skew of a Kubernetes or OpenShift cluster. Start with [`version::check_skew`], which needs no feature.
 //!
-//! # Tasks
+//! ```
+//! use hcp_core::version::check_skew;
+//!
+//! let report = check_skew("4.17.3", "v1.26.9"); // the control plane, and its nodes
+//! print!("{report}"); // says why, and what to do
+//! assert!(!report.is_allowed());
+//! ```
+//!
+//! # Start here
+//!
+//! | task | use | feature |
+//! | --- | --- | --- |
+//! | compare a control plane with its nodes | [`version::check_skew`] | |
+//! | check all components of a cluster, live or from files | `version::ClusterVersions` | `api`; live, `kube` |
+//! | check whether a hosted cluster may be upgraded | [`upgrade::Fleet`] | `api` |
+//!
+//! Every check returns a [`Report`] of [`Finding`]s. A finding names the place, the broken [`Rule`] and the remedy.
+//!
+//! # Hosted control planes
+//!
+//! The crate also has the objects and the rules of `OpenShift` `HyperShift`.
 //!
 //! | task | use |
 //! | --- | --- |
-//! | check the skew of two versions | [`version::check_skew`] |
 //! | check upgrades, plan their steps, and prove that a rollout is finished | [`upgrade`] |
 //! | pause hosted clusters, and prove that their operators stand still | [`pause`] |
 //! | validate identity providers | [`oauth::validate`] |
@@ -16,11 +35,7 @@
 //! | remove secrets from a message | [`redact`] |
 //! | add your `--context` to the commands in a message | [`ShellCommand`] |
 //!
-//! Every check returns a [`Report`] of [`Finding`]s. A finding names the place, the broken [`Rule`] and the remedy.
-//!
-//! # Example
-//!
-//! The main question is whether a hosted cluster may be upgraded:
+//! This program asks whether each hosted cluster may be upgraded:
 //!
 //! ```
 //! use hcp_core::upgrade::{Fleet, Release, UpgradePolicy};

@@ -1,22 +1,44 @@
-//! Finds out what is wrong with an etcd cluster, and brings a failed member back without ever risking the data.
+//! Backs up, restores, diagnoses and repairs etcd. Start with [`Client`], and with [`backup::Protector`] of the feature `backup`.
 //!
-//! # Tasks
+//! ```no_run
+//! # #[cfg(feature = "backup")]
+//! # async fn example() -> Result<(), Box<dyn std::error::Error>> {
+//! use hcp_etcd::{Client, ClientOptions, backup::BackupStore};
+//!
+//! let client = Client::discover(["127.0.0.1:2379"], ClientOptions::default()).await?;
+//! println!("{}", client.diagnose().await); // also finds members whose data differ
+//! let backup = BackupStore::directory("backups")?.take("main", &client).await?;
+//! println!("{backup}"); // the backup has been read back and verified
+//! # Ok(()) }
+//! ```
+//!
+//! # Start here
+//!
+//! | task | use | feature |
+//! | --- | --- | --- |
+//! | find the members, and diagnose them | [`Client`] | `grpc`, a default |
+//! | take, list and verify backups | [`backup::BackupStore`] | `backup` |
+//! | keep an etcd restorable: scheduled backups, point-in-time recovery and test restores | [`backup::Protector`] | `backup` |
+//! | restore etcd on a host | [`backup::HostRestore`] | `backup` |
+//! | replace a failed member on a host | [`recovery::HostReplacement`] | `grpc` |
+//!
+//! # etcd in Kubernetes
+//!
+//! | task | use, with the feature `kube` |
+//! | --- | --- |
+//! | reach the etcd of a hosted cluster or of a `StatefulSet` | [`kube::HostedEtcd`] |
+//! | restore a `StatefulSet` | [`kube::SetRestore`] |
+//!
+//! # Parts for your own procedures
 //!
 //! | task | use |
 //! | --- | --- |
-//! | find the members, and diagnose them | [`Client::discover`], [`Client::diagnose`] |
-//! | replace the member on this host | [`recovery::HostReplacement`] |
 //! | repair a cluster once | [`recovery::Executor`], with your [`recovery::MemberControl`] |
-//! | watch or repair it for as long as your program runs | [`Monitor`] |
-//! | reach the etcd of a hosted cluster | [`kube::HostedEtcd`] |
-//! | back up, record and drill an etcd for months | [`backup::Protector`] |
-//! | restore it | [`backup::HostRestore`], [`kube::SetRestore`] |
-//! | take, verify and restore backups | [`backup::BackupStore`]; on a schedule, [`backup::Backups`] |
+//! | watch or repair a cluster for as long as your program runs | [`Monitor`] |
+//! | take backups on a schedule | [`backup::Backups`] |
 //! | record changes for point-in-time recovery | [`backup::Recorder`] |
 //! | verify a snapshot | [`snapshot::verify`] |
 //! | decide on your own data, without I/O | [`diagnose`], [`recovery::plan`], [`Quorum`] |
-//!
-//! # Example
 //!
 //! ```
 //! use hcp_etcd::recovery::{RecoveryPolicy, plan};

@@ -1,6 +1,28 @@
-//! Prometheus relabelling, exposition filtering, and metric sets for hosted control planes.
+//! Filters Prometheus metrics with relabel rules, before they are scraped. Start with [`layer::FilterLayer`] of the feature `layer`.
 //!
-//! Write relabel rules as in Prometheus, compile them, and apply them to the text of `/metrics`:
+//! ```
+//! # #[cfg(feature = "layer")] {
+//! use axum::{Router, routing::get};
+//! use hcp_metrics::layer::FilterLayer;
+//! use hcp_metrics::relabel::{Rule, Rules};
+//!
+//! let filter = FilterLayer::new(Rules::compile(&[Rule::drop_names("go_.*")])?);
+//! let metrics = get(async || "go_threads 9\nup 1\n");
+//! let app: Router = Router::new().route("/metrics", metrics).layer(filter);
+//! # }
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! # Start here
+//!
+//! | task | use | feature |
+//! | --- | --- | --- |
+//! | filter the `/metrics` of your own server | [`layer::FilterLayer`] | `layer` |
+//! | filter between Prometheus and its targets | [`proxy::ProxyService`] | `proxy` |
+//! | compile relabel rules | [`relabel::Rules`] | |
+//! | filter one payload | [`exposition::filter`] | |
+//!
+//! Without a server, apply the rules to the text of `/metrics`:
 //!
 //! ```
 //! use hcp_metrics::exposition::{FilterOptions, filter};
@@ -18,7 +40,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! # Tasks
+//! # Other tasks
 //!
 //! | task | use |
 //! | --- | --- |
@@ -30,8 +52,7 @@
 //! | find the alerts that rules break, or derive rules from alerts and dashboards | `usage::Usage` |
 //! | get HyperShift's rules for a component | [`sets`] |
 //! | create monitors and dashboards for a control plane | [`monitors`], [`dashboards`] |
-//! | filter the `/metrics` of your own server | `layer::FilterLayer` |
-//! | filter between Prometheus and its targets | `proxy::ProxyService` in your own server, or `proxy::serve` |
+//! | run the proxy without a server of your own | `proxy::serve` |
 //!
 //! # Add the crate
 //!
@@ -59,6 +80,10 @@
 //! The crates whose types are in signatures are re-exported.
 
 #![cfg_attr(docsrs, feature(doc_cfg))]
+#![cfg_attr(
+    not(all(feature = "layer", feature = "proxy")),
+    allow(rustdoc::broken_intra_doc_links, reason = "the tasks link to optional items")
+)]
 
 mod cluster;
 pub mod dashboards;

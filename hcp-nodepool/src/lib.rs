@@ -1,21 +1,44 @@
-//! Rolls out changes to the nodes of a hosted cluster without breaking a promise.
+//! Drains and updates the nodes of any Kubernetes cluster, within disruption budgets. Start with [`kube::NodeRollout`] of the feature `kube`.
 //!
-//! # Tasks
+//! ```no_run
+//! # #[cfg(feature = "kube")]
+//! # async fn example(client: kube::Client) -> Result<(), Box<dyn std::error::Error>> {
+//! use hcp_nodepool::{k8s_openapi::api::core::v1::Node, kube::NodeRollout};
+//!
+//! let kernel = |node: &Node| Some(node.status.clone()?.node_info?.kernel_version);
+//! let is_outdated = |node: &Node| kernel(node).as_deref() != Some("6.12.9");
+//! let mut rollout = NodeRollout::new(client, "default", "kernel");
+//! while let Some(node) = rollout.next(is_outdated, |plan| println!("{plan}")).await? {
+//!     println!("{node} is drained: update and reboot it now");
+//! }
+//! # Ok(()) }
+//! ```
+//!
+//! # Start here
+//!
+//! | task | use, with the feature `kube` |
+//! | --- | --- |
+//! | drain all outdated nodes in turn, and update them yourself | [`kube::NodeRollout`] |
+//! | drain one node | [`kube::NodeDrain`] |
+//! | hold a rollout or a drain until your own check passes | [`kube::Gate`] |
+//!
+//! # Decisions without a cluster
+//!
+//! | task | use |
+//! | --- | --- |
+//! | decide the next actions of a rollout or a drain | [`rollout::plan`], [`rollout::Observed::from_nodes`], [`drain::plan`] |
+//! | compare strategies | [`simulate::run`] |
+//!
+//! # Node pools of `HyperShift`
 //!
 //! | task | use |
 //! | --- | --- |
 //! | see what a change does to the nodes | [`preview_all`], [`preview()`], [`check_tuning`] |
 //! | find fields in the wrong place; see whether nodes have their profile | [`check_config`], [`PoolTuning::check_applied`] |
-//! | decide the next actions of a rollout or a drain | [`rollout::plan`], [`drain::plan`] |
 //! | find out why a rollout is stuck | [`diagnosis::diagnose`] |
+//! | roll out node pools | [`kube::Controller`], with the feature `kube` |
 //! | give a pool to the controller, and back | [`Handover`] |
-//! | compare strategies | [`simulate::run`] |
 //! | scale a pool to zero and back | [`scale::to_zero`] |
-//! | roll out real pools | [`kube::Controller`], with the feature `kube` |
-//! | drain one node | [`kube::NodeDrain`] |
-//! | drain plain nodes in turn, and update them yourself | [`kube::NodeRollout`], or the pure [`rollout::Observed::from_nodes`] |
-//!
-//! # Example
 //!
 //! ```
 //! use hcp_nodepool::{Manifests, preview};
