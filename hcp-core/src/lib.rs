@@ -31,7 +31,7 @@
 //! | compare, mirror and read release images | [`release::ImageRef`], `release::read_release` |
 //! | read files and directories; write YAML | [`input`], [`yaml::to_string`] |
 //! | use the custom resources and their definitions | [`api`] |
-//! | read conditions | [`conditions::find`] |
+//! | read conditions, and compare objects with their spec | [`conditions::find`], [`facts`] |
 //! | remove secrets from a message | [`redact`] |
 //! | add your `--context` to the commands in a message | [`ShellCommand`] |
 //!
@@ -94,6 +94,8 @@ mod client;
 mod cluster_name;
 pub mod conditions;
 mod duration;
+#[cfg(feature = "api")]
+pub mod facts;
 pub mod features;
 mod finding;
 mod go_duration;

@@ -291,6 +291,13 @@ impl HostedCluster {
 }
 
 impl HostedClusterSpec {
+    /// Returns `true` if `spec.autoNode` lets Karpenter create nodes, which belong to no node pool.
+    #[must_use]
+    pub fn has_auto_node(&self) -> bool {
+        let settings = self.other.get("autoNode").and_then(|settings| settings.as_object());
+        settings.is_some_and(|settings| !settings.is_empty())
+    }
+
     /// Returns the release image of the components in the management cluster.
     #[must_use]
     pub fn control_plane_image(&self) -> &str {

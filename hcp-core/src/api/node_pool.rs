@@ -166,6 +166,13 @@ pub struct Taint {
 }
 
 impl NodePool {
+    /// Returns the lowest number of nodes that the spec allows.
+    #[must_use]
+    pub fn least_size(&self) -> i32 {
+        let bounds = self.spec.auto_scaling.as_ref();
+        bounds.map(|bounds| bounds.min).or(self.spec.replicas).unwrap_or(0)
+    }
+
     /// Returns the conditions of the status.
     #[must_use]
     pub fn conditions(&self) -> &[Condition] {

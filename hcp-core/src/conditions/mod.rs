@@ -6,4 +6,4 @@ mod order;
 
 pub(crate) use condition::has_status;
 pub use condition::{Condition, ConditionStatus, find};
-pub(crate) use order::Round;
+pub(crate) use order::{Round, is_only_reported};

@@ -47,11 +47,9 @@ impl<'a> Round<'a> {
             let fails = place > 0 || condition.reason() == reasons::VALIDATION_FAILED;
             // The payload of a new configuration is missing for a moment.
             let is_early = condition.kind == pool::VALID_GENERATED_PAYLOAD
-                && condition.reason() == reasons::NOT_FOUND;
-            // The controller only reports this, for example for all pools on IBM Cloud.
-            let goes_on = condition.kind == pool::VALID_ARCH_PLATFORM
-                && condition.message().contains("is not supported for platform");
-            (fails && !is_early && !goes_on).then_some((place, condition))
+                && (condition.reason() == reasons::NOT_FOUND
+                    || condition.message().starts_with("Secret \"token-"));
+            (fails && !is_early && !is_only_reported(condition)).then_some((place, condition))
         });
         Self { stop: stops.min_by_key(|(place, _)| *place) }
     }
@@ -67,4 +65,11 @@ impl<'a> Round<'a> {
         let place = ORDER.iter().position(|(known, _)| *known == kind)?;
         (place > stop).then_some(condition)
     }
+}
+
+/// Returns `true` for the complaint after which the controller continues. All pools on IBM Cloud
+/// have it.
+pub(crate) fn is_only_reported(condition: &Condition) -> bool {
+    condition.kind == pool::VALID_ARCH_PLATFORM
+        && condition.message().contains("is not supported for platform")
 }

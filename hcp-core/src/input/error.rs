@@ -73,6 +73,9 @@ crate::rules! {
             /// The thing that is needed.
             what: &'static str,
         } = "nothing-found", "there is no {what}", "check the path, or the command that wrote the input";
+        /// An object has no `kind`.
+        NoKind = "no-kind", "there is no kind",
+            "put a fragment from the documentation into its HostedCluster or NodePool, or check the command that wrote the input";
         /// Only one document can be used.
         SecondDocument = "second-document", "a second document begins here", "keep only one YAML document in this input";
         /// Settings are in a place where nothing reads them.

@@ -31,7 +31,7 @@ pub fn check_input(input: &Input, base: Option<&RedirectBase>) -> Result<OAuthCh
                 "HostedCluster" | "HostedControlPlane" | "OAuth" => objects.push(object),
                 kind if is_reference(kind) => namespaces.add(&object.to_json_lossy()),
                 "" if ["items", "spec"].iter().any(|key| object.get(key).is_some()) => {
-                    checks.unreadable.push(object.error(InputRule::Nothing { what: "kind" }));
+                    checks.unreadable.push(object.error(InputRule::NoKind));
                 }
                 _ => {}
             },

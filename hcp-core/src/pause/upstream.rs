@@ -80,6 +80,12 @@ pub fn parse(text: &str) -> UpstreamReading {
     UpstreamReading { meaning, admitted: admitted(text) }
 }
 
+/// Returns `true` if the operators pause at `now`, with this value of `spec.pausedUntil`.
+#[must_use]
+pub fn is_paused(paused_until: Option<&str>, now: Timestamp) -> bool {
+    paused_until.is_some_and(|text| parse(text).meaning.pauses_at(now))
+}
+
 /// Applies the rule of the CRD: one of four words, or at most 35 characters that begin like a date and a time.
 fn admitted(text: &str) -> bool {
     let date_like = |bytes: &[u8]| {

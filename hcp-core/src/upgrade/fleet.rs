@@ -9,6 +9,7 @@ use serde_json::Value;
 use super::rollout::loaded_architecture;
 use crate::api::read::{ApiObject, ReadError, ReadRule};
 use crate::api::{HostedCluster, NodePool};
+use crate::facts::Replicas;
 use crate::operator::{OPERATOR_NAMESPACE, Operator, SUPPORTED_VERSIONS};
 use crate::platform::Architecture;
 use crate::version::ReleaseVersion;
@@ -306,11 +307,12 @@ pub(super) fn payload_architecture(cluster: &HostedCluster) -> Option<String> {
 
 /// A manifest without a status says nothing about the pods.
 fn is_failed_operator(object: &Value) -> bool {
+    let replicas = Replicas::of(object);
     object["kind"] == "Deployment"
         && object["metadata"]["namespace"] == OPERATOR_NAMESPACE
         && object["metadata"]["name"] == "operator"
-        && object["status"]["observedGeneration"].is_number()
-        && object["status"]["readyReplicas"].as_u64().unwrap_or(0) == 0
+        && replicas.is_reported
+        && replicas.ready == 0
 }
 
 /// Returns `true` for the operator's `ConfigMap`. Tenants can create `ConfigMap`s of this name in other namespaces.
@@ -328,8 +330,7 @@ fn members_down(set: &Value) -> Option<(String, u64)> {
     let namespace = metadata["namespace"]
         .as_str()
         .filter(|_| set["kind"] == "StatefulSet" && metadata["name"] == "etcd")?;
-    let ready = set["status"]["readyReplicas"].as_u64().unwrap_or(0);
-    Some((namespace.to_owned(), set["spec"]["replicas"].as_u64()?.saturating_sub(ready)))
+    Some((namespace.to_owned(), Replicas::of(set).missing()?))
 }
 
 /// Reads the operator's `ConfigMap`, if there is one.

@@ -22,6 +22,9 @@ pub enum ReleaseError {
     /// The image is not valid.
     #[error(transparent)]
     Image(#[from] ImageRefError),
+    /// An image was given without its version.
+    #[error("an image needs its version; write VERSION=IMAGE, such as 4.18.9=quay.io/…")]
+    ImageWithoutVersion,
     /// The tag of the image names another version.
     #[error("{image} is the image of {found}, not of {version}; use the image of {version}")]
     Mismatch {

@@ -36,6 +36,7 @@ impl FromStr for Target {
     fn from_str(text: &str) -> Result<Self, ReleaseError> {
         Ok(match text.split_once('=') {
             Some((version, image)) => Self::Release(Release::new(version, image)?),
+            None if text.contains('/') => return Err(ReleaseError::ImageWithoutVersion),
             None if text.matches('.').count() < 2 => Self::Minor(text.parse()?),
             None => Self::Version(text.parse()?),
         })

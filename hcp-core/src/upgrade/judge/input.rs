@@ -36,7 +36,7 @@ impl Judge<'_> {
         {
             self.add(Severity::Warning, JsonPath::root(), UpgradeRule::NodesUnknown);
         }
-        if self.subject.object.spec.other.contains_key("autoNode") {
+        if self.subject.object.spec.has_auto_node() {
             self.add(
                 Severity::Warning,
                 JsonPath::fields("spec.autoNode"),

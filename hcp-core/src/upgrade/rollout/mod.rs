@@ -260,7 +260,7 @@ fn written_at(
 }
 
 /// Returns `true` if both texts name the same image. Mirrors keep the digest.
-pub(super) fn is_same(one: &str, other: &str) -> bool {
+pub(crate) fn is_same(one: &str, other: &str) -> bool {
     let has = |digest: &str| one.strip_suffix(digest).is_some_and(|name| name.ends_with('@'));
     // Most images differ in their last bytes, and this is cheaper than a search for the digest.
     one.as_bytes().last_chunk::<4>() == other.as_bytes().last_chunk()

@@ -41,7 +41,7 @@ pub fn waits_for_control_plane(state: &RolloutState, pool: &NodePool) -> bool {
     let RolloutState::Refused(refusal) = state else { return false };
     let has_moved = pool.metadata.annotations.iter().any(|all| all.contains_key(RUN_ANNOTATION));
     let needs_control_plane = refusal.kind == IGNITION_ENDPOINT_AVAILABLE
-        || refusal.reason() == "DefaultSGNotReady"
+        || refusal.kind == "AWSSecurityGroupAvailable"
         || refusal.message().contains("core ignition configs");
     pool.version().is_empty() && !has_moved && needs_control_plane
 }
@@ -52,7 +52,7 @@ pub(in crate::upgrade) fn has_no_nodes<'a>(
     pools: impl IntoIterator<Item = &'a NodePool>,
 ) -> bool {
     // Karpenter creates nodes without a pool. On some platforms, other tools do.
-    !cluster.spec.other.contains_key("autoNode")
+    !cluster.spec.has_auto_node()
         && !matches!(cluster.spec.platform.kind, PlatformType::None | PlatformType::IbmCloud)
         && pools.into_iter().all(|pool| {
             let present = pool.status.as_ref().and_then(|status| status.replicas);

@@ -14,6 +14,7 @@ use crate::conditions::names::node_pool_conditions::{
 };
 use crate::conditions::names::reasons::{AS_EXPECTED, INPLACE_UPGRADE_FAILED, NOT_FOUND};
 use crate::conditions::{Condition, ConditionStatus, Round, find};
+use crate::facts::MachineSummary;
 use crate::platform::PlatformType;
 use crate::version::ReleaseVersion;
 
@@ -142,11 +143,15 @@ impl<'a> Facts<'a> {
         if spec.platform.kind == PlatformType::None {
             return Outcome::NotReported;
         }
-        let least = spec.auto_scaling.as_ref().map(|scaling| scaling.min).or(spec.replicas);
-        let may_be_empty = least.is_none_or(|count| count == 0);
+        let may_be_empty = self.pool.least_size() == 0;
         // The operator expects an empty pool only if `replicas` is 0.
-        let is_empty =
-            |condition: &Condition| [AS_EXPECTED, NOT_FOUND].contains(&condition.reason());
+        let is_empty = |condition: &Condition| {
+            let has_nodes = self.pool.status.as_ref().and_then(|status| status.replicas) > Some(0);
+            let lists_no_machine =
+                !condition.message().is_empty() && MachineSummary::of(condition).failing == 0;
+            [AS_EXPECTED, NOT_FOUND].contains(&condition.reason())
+                || (lists_no_machine && !has_nodes)
+        };
         if may_be_empty && self.conditions.refusing(kind).is_some_and(is_empty) {
             return Outcome::Yes;
         }

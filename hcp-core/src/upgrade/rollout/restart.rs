@@ -45,5 +45,6 @@ impl Restart {
 pub fn lacks_replicas(condition: &Condition) -> bool {
     condition.kind == DEGRADED
         && condition.status == ConditionStatus::True
-        && condition.reason() == "UnavailableReplicas"
+        && (condition.reason() == "UnavailableReplicas"
+            || condition.message().contains(" unavailable replicas"))
 }
