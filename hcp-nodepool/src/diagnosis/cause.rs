@@ -250,6 +250,18 @@ impl Rule for Cause {
 }
 
 impl Cause {
+    /// Returns the words in which the platform or the kubelet reports the fault of a machine.
+    #[must_use]
+    pub fn machine_message(&self) -> Option<&str> {
+        match self {
+            Self::Quota { message }
+            | Self::Instance { message }
+            | Self::InstanceFailed { message }
+            | Self::NodeUnhealthy { message } => Some(message),
+            _ => None,
+        }
+    }
+
     /// Removes the secrets from the message of another program.
     pub(super) fn redact(&mut self) {
         let (Self::Refused { message }

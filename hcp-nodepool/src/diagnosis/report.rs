@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use hcp_core::facts::group_by_message;
 use hcp_core::{Printable, Rule as _};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -94,31 +95,37 @@ impl fmt::Display for Diagnosis {
         write!(f, "NodePool {}: {}", Printable::new(&self.pool), self.state)?;
         for group in self.groups() {
             let Hold { stuck, cause, .. } = &group[0];
-            for hold in group.iter().take(SHOWN) {
-                write!(
-                    f,
-                    "\n  {}[{}]: {hold}",
-                    if *stuck { "stuck" } else { "waits" },
-                    cause.id()
-                )?;
+            let state = if *stuck { "stuck" } else { "waits" };
+            let alike = group_by_message(group, |hold| hold.cause.to_string());
+            for holds in alike.iter().take(SHOWN) {
+                write!(f, "\n  {state}[{}]: {}", cause.id(), holds[0])?;
+                write_others(f, "with the same cause", &holds[1..], *stuck)?;
             }
-            if group.len() > SHOWN {
-                write!(f, "\n    and {} more", group.len() - SHOWN)?;
-            }
+            write_others(f, "of this kind", &alike[alike.len().min(SHOWN)..].concat(), *stuck)?;
             if *stuck {
-                // Each stuck machine is work for a person, so all are named.
-                let others = group
-                    .iter()
-                    .skip(SHOWN)
-                    .filter_map(|hold| hold.node.as_ref().or(hold.machine.as_ref()));
-                for (index, name) in others.enumerate() {
-                    write!(f, "{} {}", if index == 0 { ":" } else { "," }, Printable::new(name))?;
-                }
                 write!(f, "\n    next: {}", cause.remedy())?;
             }
         }
         self.unchecked.iter().try_for_each(|unchecked| write!(f, "\n  {unchecked}"))
     }
+}
+
+/// Counts further holds. Each stuck machine is work for a person, so all of those are named.
+fn write_others(
+    f: &mut fmt::Formatter<'_>,
+    likeness: &str,
+    others: &[&Hold],
+    are_stuck: bool,
+) -> fmt::Result {
+    if others.is_empty() {
+        return Ok(());
+    }
+    write!(f, "\n    and {} more {likeness}", others.len())?;
+    let names = others.iter().filter_map(|hold| hold.node.as_ref().or(hold.machine.as_ref()));
+    for (index, name) in names.take(if are_stuck { usize::MAX } else { SHOWN }).enumerate() {
+        write!(f, "{} {}", if index == 0 { ":" } else { "," }, Printable::new(name))?;
+    }
+    Ok(())
 }
 
 impl fmt::Display for State {
@@ -159,6 +166,25 @@ mod tests {
         let text =
             Diagnosis { pool: "pool".into(), state: State::Stuck, holds, unchecked: Vec::new() }
                 .to_string();
-        assert!(text.contains("and 2 more: f, g\n"), "{text}");
+        assert!(text.contains("and 6 more with the same cause: b, c, d, e, f, g\n"), "{text}");
+    }
+
+    #[test]
+    fn each_message_is_quoted_once() {
+        let failed = |(machine, size): (char, u8)| {
+            let request = format!("{machine}f8fad5b-d9cb-469f-a165-70867728950e");
+            let message = format!("no room for size {size}, request id: {request}");
+            Hold {
+                machine: Some(machine.into()),
+                stuck: true,
+                ..Hold::new(Cause::Quota { message }, None)
+            }
+        };
+        let holds = "a1bcdef2".chars().zip([1, 2, 1, 3, 4, 5, 6, 6]).map(failed).collect();
+        let text =
+            Diagnosis { pool: "pool".into(), state: State::Stuck, holds, unchecked: Vec::new() }
+                .to_string();
+        assert_eq!(text.matches("size 1").count(), 1, "{text}");
+        assert!(text.contains("same cause: b\n") && text.contains("kind: f, 2\n"), "{text}");
     }
 }

@@ -3,11 +3,8 @@
 use std::collections::BTreeMap;
 
 use hcp_core::api::{HostedCluster, NodePool};
-use hcp_core::version::ReleaseVersion;
-use kube_core::ResourceExt as _;
-
-/// On a `HostedCluster`: HyperShift accepts any release for its pools.
-const SKIP_VALIDATION: &str = "hypershift.openshift.io/skip-release-image-validation";
+use hcp_core::facts::PoolVersions;
+use hcp_core::version::{ReleaseVersion, SkewRule};
 
 #[derive(Clone, PartialEq)]
 pub(super) struct Release {
@@ -56,23 +53,18 @@ impl<'a> Releases<'a> {
         wanted: &NodePool,
         cluster: &HostedCluster,
     ) -> Option<&'static str> {
-        if cluster.annotations().contains_key(SKIP_VALIDATION) {
+        let mut versions = PoolVersions::of(cluster, running);
+        // Other clusters may know the version of a digest, too.
+        versions.wanted = self.of(&wanted.spec.release.image).map(|release| release.version);
+        versions.cluster_wanted = self.of(&cluster.spec.release.image).map(|own| own.version);
+        if !versions.is_validated {
             return None;
         }
-        let minor = |version: &Option<String>| {
-            Some(version.as_ref()?.parse::<ReleaseVersion>().ok()?.minor())
-        };
-        let wanted = self.of(&wanted.spec.release.image)?.version.minor();
-        if running.status.as_ref().and_then(|status| minor(&status.version)) > Some(wanted) {
+        if versions.is_downgrade() {
             return Some("nodes cannot go back to an older minor version");
         }
-        // The pool only waits for a control plane that is on its way to this version.
-        let target = self.of(&cluster.spec.release.image)?.version.minor();
-        let status = cluster.status.as_ref().and_then(|status| status.version.as_ref());
-        let reached = status.and_then(|status| {
-            status.history().iter().filter_map(|entry| minor(&entry.version)).max()
-        });
-        (wanted > target && Some(wanted) > reached)
-            .then_some("it is newer than the control plane; upgrade the HostedCluster first")
+        let skew = versions.skew_of_spec()?;
+        let is_ahead = skew.iter().any(|found| matches!(found.rule, SkewRule::NodesAhead { .. }));
+        is_ahead.then_some("it is newer than the control plane; upgrade the HostedCluster first")
     }
 }
