@@ -1,5 +1,5 @@
-//! Checks identity providers, feature sets, machine configuration, tuning, SR-IOV, dashboards and
-//! metric rules. [`check_all`] reads files, for example before a merge. With the feature `runtime`,
+//! Checks identity providers, feature sets, versions, machine configuration, tuning, SR-IOV,
+//! dashboards and metric rules. [`check_all`] reads files, for example before a merge. With the feature `runtime`,
 //! `ClusterCheck` and `check_dashboards` read a management cluster. [`check_operator`] says whether
 //! another HyperShift operator supports a fleet.
 //!
@@ -20,6 +20,7 @@ mod operator;
 mod pools;
 mod rule;
 mod sriov;
+mod versions;
 
 use std::collections::BTreeSet;
 use std::error::Error;

@@ -15,15 +15,20 @@ pub(super) type Tuned = (NodePool, Result<PoolTuning, ConfigError>);
 impl Checks {
     pub(super) fn pools(&mut self, input: &Input, objects: &[Document]) -> Outcome {
         let (pools, clusters) = self.read_pools(input, objects)?;
-        let untuned: Vec<_> = clusters.iter().filter(|cluster| !has_node_tuning(cluster)).collect();
         for (pool, tuning) in pools {
             let is_own = |cluster: &&HostedCluster| {
                 cluster.metadata.namespace == pool.metadata.namespace
                     && cluster.metadata.name.as_ref() == Some(&pool.spec.cluster_name)
             };
+            let cluster = clusters.iter().find(is_own);
+            if let Some(cluster) = cluster {
+                self.versions(cluster, &pool);
+            }
             match tuning {
                 Err(error) => self.fail(&error),
-                Ok(_) if untuned.iter().any(is_own) => self.without_node_tuning(&pool),
+                Ok(_) if cluster.is_some_and(|own| !has_node_tuning(own)) => {
+                    self.without_node_tuning(&pool);
+                }
                 // A repository has many pools that only run the default profile.
                 Ok(tuning) => self.tuning(&pool, &tuning, has_tuning(&pool)),
             }

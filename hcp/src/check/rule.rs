@@ -24,6 +24,19 @@ hcp_core::rules! {
         NodeTuningDisabled = "node-tuning-disabled",
             "the cluster has disabled the capability NodeTuning, so no node gets this tuning",
             "use a MachineConfig in spec.config instead";
+        /// A pool asks for an older minor version than its nodes run.
+        PoolDowngrade {
+            /// The version of the nodes.
+            running: ReleaseVersion,
+            /// The version in the spec.
+            wanted: ReleaseVersion,
+        } = "pool-downgrade",
+            "the nodes ({running}) cannot go back to the older minor version of {wanted}",
+            "keep the release of the pool, or create a new pool";
+        /// The image of a pool or of its cluster names no version, so the two were not compared.
+        SkewUnchecked = "skew-unchecked",
+            "the version skew was not checked, because the image of the pool or of its cluster names no version",
+            "put the version into the tag of each image, also before a digest";
         /// The source of the SR-IOV operator is not the name of a `CatalogSource`.
         SriovSource = "sriov-source",
             "this is not the name of a CatalogSource", "write a name such as redhat-operators";

@@ -219,6 +219,10 @@ impl ClusterCheck {
         };
         let disabled = cluster["spec"]["capabilities"]["disabled"].as_array();
         let is_disabled = disabled.is_some_and(|names| names.contains(&json!("NodeTuning")));
+        match serde_json::from_str(&cluster.to_string()) {
+            Ok(cluster) => pools.iter().for_each(|(pool, _)| checks.versions(&cluster, pool)),
+            Err(error) => checks.not_checked("the versions of the node pools", &error),
+        }
         let mut tuned = Vec::new();
         for (pool, tuning) in pools {
             match tuning {
