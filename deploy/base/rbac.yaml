@@ -21,6 +21,9 @@ rules:
   # To name a failing pod, and members of etcd in one zone.
   - {apiGroups: [""], resources: [pods], verbs: [list, watch]}
   - {apiGroups: [""], resources: [nodes], verbs: [list]}
+  # To quote the Route or the component behind a problem.
+  - {apiGroups: [route.openshift.io], resources: [routes], verbs: [list]}
+  - {apiGroups: [hypershift.openshift.io], resources: [controlplanecomponents], verbs: [list]}
   # To check the certificate at a published address.
   - {apiGroups: [""], resources: [configmaps], resourceNames: [root-ca], verbs: [get]}
   # To say what a deletion waits for. Keep your platform, or add it.

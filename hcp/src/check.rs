@@ -1,7 +1,7 @@
 //! Checks identity providers, feature sets, versions, machine configuration, tuning, SR-IOV,
-//! dashboards and metric rules. [`check_all`] reads files, for example before a merge. With the feature `runtime`,
-//! `ClusterCheck` and `check_dashboards` read a management cluster. [`check_operator`] says whether
-//! another HyperShift operator supports a fleet.
+//! dashboards and metric rules. [`check_all`] reads files, for example before a merge. With the
+//! feature `runtime`, `ClusterCheck` and `check_dashboards` read a management cluster.
+//! [`check_operator`] says whether another HyperShift operator supports a fleet.
 //!
 //! ```no_run
 //! let input = hcp::core::input::Input::read(["clusters/"])?;

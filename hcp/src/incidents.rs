@@ -38,6 +38,6 @@ pub mod traffic;
 pub mod webhooks;
 pub(crate) mod words;
 
-pub(crate) use self::incident::Topic;
 pub use self::incident::{Incident, ObjectName};
+pub(crate) use self::incident::{PodWait, Topic};
 pub use self::reason::{Reason, Severity};

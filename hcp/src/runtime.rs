@@ -96,8 +96,8 @@ pub use self::query::{StatusError, StatusQuery};
 pub use self::status::{
     Acceptance, AcceptedProblem, ActionStatus, BackupStatus, ClusterObservation, ClusterStatus,
     EtcdSetup, EtcdStatus, EtcdUsage, FleetObservation, FleetStatus, MemberStatus, NotChecked,
-    Omission, Part, PoolStatus, ProblemStatus, RecoveryStatus, Seen, Share, SharedProblem,
-    StandbyStatus, StatusNotice, UserView,
+    Omission, Part, PoolStatus, ProblemEvidence, ProblemStatus, RecoveryStatus, Seen, Share,
+    SharedProblem, StandbyStatus, StatusNotice, UserView,
 };
 pub use crate::incidents::{Reason, Severity};
 

@@ -36,10 +36,8 @@ impl Warnings {
         if event["type"] != "Warning" || !KINDS.contains(&kind) || is_echo {
             return;
         }
-        let times =
-            [&event["series"]["lastObservedTime"], &event["lastTimestamp"], &event["eventTime"]];
-        let at = times.into_iter().chain([&event["metadata"]["creationTimestamp"]]).find_map(time);
-        let (object, at) = (ObjectName::new(kind, namespace, name), at.unwrap_or_default());
+        let object = ObjectName::new(kind, namespace, name);
+        let at = last_seen(event).unwrap_or_default();
         if self.0.get(&object).is_none_or(|known| known.at <= at) {
             let reason = quote(text(&event["reason"]));
             self.0.insert(object, Warning { reason, message: quote(message), at });
@@ -62,6 +60,13 @@ impl Warnings {
         });
         refused.collect()
     }
+}
+
+/// Returns the time of the last repetition of an Event.
+pub(crate) fn last_seen(event: &Value) -> Option<Timestamp> {
+    let times =
+        [&event["series"]["lastObservedTime"], &event["lastTimestamp"], &event["eventTime"]];
+    times.into_iter().chain([&event["metadata"]["creationTimestamp"]]).find_map(time)
 }
 
 impl Warning {

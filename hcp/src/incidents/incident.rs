@@ -34,6 +34,16 @@ pub struct Incident {
     pub(crate) waiter: Option<ObjectName>,
     /// `true` if a registry has refused the credentials.
     pub(crate) is_refused_pull: bool,
+    pub(crate) wait: Option<PodWait>,
+}
+
+/// The things that pods wait for, and that no person has broken.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum PodWait {
+    /// A node is cordoned and not ready, as during its update.
+    NodeUpdate,
+    /// A Secret or a ConfigMap that HyperShift generates is missing.
+    GeneratedObject,
 }
 
 /// The name of a Kubernetes object. `Display` prints `Pod clusters-prod/etcd-0, container etcd`.
@@ -104,6 +114,7 @@ impl Incident {
             without_advice: None,
             waiter: None,
             is_refused_pull: false,
+            wait: None,
         }
     }
 

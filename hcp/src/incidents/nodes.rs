@@ -29,6 +29,8 @@ pub(crate) struct NodeFault {
     pub(super) since: Option<Timestamp>,
     /// `true` if its kubelet does not report at all.
     is_silent: bool,
+    /// `true` if the node is cordoned and not ready, as during the reboot of an update.
+    pub(super) is_rebooting: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -63,6 +65,7 @@ impl NodeFault {
                     since: time(&node["metadata"]["creationTimestamp"]),
                     due: created.checked_add(GRACE).unwrap_or(Timestamp::MAX),
                     is_silent: false,
+                    is_rebooting: false,
                 });
             }
             let text = format!("Node {name} is cordoned");
@@ -72,6 +75,7 @@ impl NodeFault {
                 since: None,
                 due: Timestamp::MAX,
                 is_silent: false,
+                is_rebooting: false,
             });
         };
         let since = time(&bad["lastTransitionTime"]).unwrap_or_default();
@@ -82,6 +86,7 @@ impl NodeFault {
             since: time(&bad["lastTransitionTime"]),
             due: due.unwrap_or(Timestamp::MAX),
             is_silent: bad["status"] == "Unknown",
+            is_rebooting: is_cordoned && unready.is_some(),
         })
     }
 }

@@ -80,7 +80,12 @@ pub fn trace(
 ) -> Vec<Incident> {
     let is_down = find(cluster.conditions(), KUBE_API_SERVER_AVAILABLE)
         .is_some_and(|available| available.status == ConditionStatus::False);
-    let around = Dependencies { namespace: &control_plane_of(cluster), nodes, warnings };
+    let around = Dependencies {
+        namespace: &control_plane_of(cluster),
+        nodes,
+        warnings,
+        cluster: Some(cluster),
+    };
     let mut found = of_namespace(around, pods, is_down, now);
     found.extend(uncreated::judge(cluster, around, now));
     found
@@ -151,6 +156,7 @@ fn incident(
     let names = |troubles: &[Trouble<'_>]| some_of(troubles.iter().map(|other| &other.pod.name));
     let root = around.root(first, group);
     let is_missing = root.as_ref().is_some_and(|root| root.is_missing);
+    let wait = root.as_ref().and_then(|root| root.wait);
     let since = first.pod.unready_since().or_else(|| root.as_ref()?.since);
     let (root, line) = root.map(|root| (root.object, root.line)).unzip();
     let mut lines = Vec::from_iter(line);
@@ -185,7 +191,7 @@ fn incident(
     let is_refused_pull =
         around.failed_pull(first).is_some_and(|(_, evidence)| is_refused_pull(&evidence));
     let found = Incident::new(Reason::PodFailing, root.unwrap_or(object), &lines, topic);
-    Some(Incident { shared_cause, since, waiter, is_refused_pull, ..found.then(action) })
+    Some(Incident { shared_cause, since, waiter, is_refused_pull, wait, ..found.then(action) })
 }
 
 /// HyperShift's pods wait for etcd or for the API in an init container.

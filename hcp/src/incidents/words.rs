@@ -69,6 +69,12 @@ pub(crate) fn control_plane_of(cluster: &HostedCluster) -> String {
     )
 }
 
+/// Returns `true` if the spec has this name. HyperShift generates all other objects of a control
+/// plane.
+pub(crate) fn is_named_in_spec(cluster: &HostedCluster, name: &str) -> bool {
+    serde_json::json!(cluster.spec).to_string().contains(&format!("\"{name}\""))
+}
+
 /// Returns a string, or an empty one for anything else.
 pub(crate) fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()

@@ -153,7 +153,12 @@ impl StatusQuery {
     pub fn has_missed(&self, fleet: &FleetStatus) -> bool {
         (self.namespace.is_some() || self.selector.is_some())
             && fleet.clusters.is_empty()
-            && fleet.problems.iter().all(|problem| problem.reason != super::Reason::InvalidObject)
+            && fleet.problems.iter().all(|problem| {
+                !matches!(
+                    problem.reason,
+                    super::Reason::InvalidObject | super::Reason::SlowDeletion
+                )
+            })
     }
 
     async fn read_all(&self, client: &Client) -> Result<FleetObservation, StatusError> {

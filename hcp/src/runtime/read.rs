@@ -18,6 +18,7 @@ pub(crate) mod objects;
 pub(crate) mod operators;
 pub(crate) mod own_certificates;
 pub(crate) mod pools;
+mod related;
 pub(crate) mod remnants;
 mod secrets;
 pub(crate) mod usage;

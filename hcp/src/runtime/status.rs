@@ -8,12 +8,15 @@ mod acceptance;
 pub(crate) mod backups;
 mod causes;
 pub(crate) mod command;
+mod conditions;
 pub(crate) mod etcd;
+pub(crate) mod evidence;
 pub(crate) mod fleet;
 mod gaps;
 mod headline;
 mod judge;
 mod layers;
+mod node_update;
 mod notice;
 pub(crate) mod objects;
 pub(crate) mod observation;
@@ -22,12 +25,14 @@ mod orphans;
 mod parts;
 pub(crate) mod places;
 pub(crate) mod problem;
+pub(crate) mod related;
 mod restart;
 pub(crate) mod retries;
 pub(crate) mod row;
 pub(crate) mod rules;
 mod seen;
 mod shared;
+pub(crate) mod shortage;
 mod standby;
 #[cfg(test)]
 mod tests;
@@ -49,6 +54,7 @@ use hcp_etcd::{ClusterState, MemberState};
 use serde::{Deserialize, Serialize};
 
 pub use self::acceptance::{Acceptance, AcceptedProblem};
+pub use self::evidence::ProblemEvidence;
 pub use self::fleet::FleetObservation;
 pub use self::notice::StatusNotice;
 pub use self::observation::{ClusterObservation, EtcdSetup};
@@ -155,6 +161,10 @@ pub struct ProblemStatus {
     pub headline: String,
     /// The description, for people. It can have several lines.
     pub message: String,
+    /// The messages of machines and other related objects. The last lines of `message` show them,
+    /// too.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub evidence: Vec<ProblemEvidence>,
     /// The beginning of the problem, if an object records it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub since: Option<Timestamp>,

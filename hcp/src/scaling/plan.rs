@@ -195,7 +195,7 @@ fn cautions(before: &NodePool, after: &NodePool, goal: &Goal, now: Timestamp) ->
     let all = [
         (is_owned && Size::of(before) != Size::of(after), Caution::OwnedByGitOps),
         (empties && !has_limit, Caution::NoDrainTimeout),
-        (pause.is_some_and(|text| upstream::parse(text).meaning.pauses_at(now)), Caution::Paused),
+        (upstream::is_paused(pause, now), Caution::Paused),
         (is_metal && empties, Caution::UnbindsHosts),
         (is_metal && was_empty && !is_empty, Caution::InstallsHosts),
         (*goal == Goal::Previous && is_empty, Caution::NothingRecorded),

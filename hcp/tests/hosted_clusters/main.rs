@@ -27,6 +27,7 @@ mod released;
 mod requests;
 mod restore_in_place;
 mod runtime;
+mod same_facts;
 #[path = "../frozen/series.rs"]
 mod series;
 mod two_sides;

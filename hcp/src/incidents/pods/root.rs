@@ -1,13 +1,14 @@
 //! Follows a failing pod to the deepest broken object: its node, claim, storage, image or Secret.
 
+use hcp_core::api::HostedCluster;
 use hcp_core::jiff::{SignedDuration, Timestamp};
 
 use super::trouble::{Kind, Trouble};
-use crate::incidents::ObjectName;
 use crate::incidents::evidence::{Warning, Warnings};
 use crate::incidents::nodes::{FaultKind, NodeFault};
 use crate::incidents::placement::Nodes;
-use crate::incidents::words::{is_refused_pull, missing_object};
+use crate::incidents::words::{is_named_in_spec, is_refused_pull, missing_object};
+use crate::incidents::{ObjectName, PodWait};
 
 /// A claim is created just before its pod, and its controller repeats an Event within this time.
 const CLAIM_LEAD: SignedDuration = SignedDuration::from_mins(5);
@@ -26,11 +27,12 @@ pub(super) struct Root {
     pub(super) is_missing: bool,
     /// The beginning of the fault, if the object records it.
     pub(super) since: Option<Timestamp>,
+    pub(super) wait: Option<PodWait>,
 }
 
 impl Root {
     const fn existing(object: ObjectName, line: String) -> Self {
-        Self { object, line, is_missing: false, since: None }
+        Self { object, line, is_missing: false, since: None, wait: None }
     }
 
     fn of_node(name: &str, fault: &NodeFault) -> Self {
@@ -47,6 +49,8 @@ pub(crate) struct Dependencies<'a> {
     pub(crate) namespace: &'a str,
     pub(crate) nodes: &'a Nodes,
     pub(crate) warnings: &'a Warnings,
+    /// The cluster, if the namespace is that of its control plane.
+    pub(crate) cluster: Option<&'a HostedCluster>,
 }
 
 impl Dependencies<'_> {
@@ -111,13 +115,18 @@ impl Dependencies<'_> {
             return self.broken_node(replaced);
         }
         let mut candidates = self.nodes.faults.iter().filter(|(_, fault)| {
-            REJECTIONS
-                .iter()
-                .any(|(words, kind)| fault.kind == *kind && trouble.text.contains(words))
+            REJECTIONS.iter().any(|(words, kind)| {
+                let has_fault =
+                    fault.kind == *kind || (fault.is_rebooting && *kind == FaultKind::Cordoned);
+                has_fault && trouble.text.contains(words)
+            })
         });
         let (name, fault) = candidates.next()?;
-        (candidates.next().is_none() && !trouble.text.contains("Insufficient"))
-            .then(|| Root::of_node(name, fault))
+        if candidates.next().is_some() || trouble.text.contains("Insufficient") {
+            return None;
+        }
+        let wait = fault.is_rebooting.then_some(PodWait::NodeUpdate);
+        Some(Root { wait, ..Root::of_node(name, fault) })
     }
 
     fn unbound_claim(&self, Trouble { pod, text, .. }: &Trouble<'_>) -> Option<Root> {
@@ -159,7 +168,8 @@ impl Dependencies<'_> {
             _ if is_of_disk => (self.claim(trouble.pod.claims.first()?), "cannot be mounted"),
             _ => return None,
         };
-        Some(Root { line: format!("{object} {words}"), object, is_missing: false, since: None })
+        let line = format!("{object} {words}");
+        Some(Root::existing(object, line))
     }
 
     fn missing(&self, text: &str) -> Option<Root> {
@@ -167,12 +177,15 @@ impl Dependencies<'_> {
             (kind @ "StorageClass", name) => ObjectName::global(kind, name),
             (kind, name) => ObjectName::new(kind, self.namespace, name),
         };
-        Some(Root {
-            line: format!("{object} is missing; create it again"),
-            object,
-            is_missing: true,
-            since: None,
-        })
+        let is_generated = ["Secret", "ConfigMap"].contains(&&*object.kind)
+            && self.cluster.is_some_and(|cluster| !is_named_in_spec(cluster, &object.name));
+        let (advice, wait) = if is_generated {
+            ("HyperShift generates it, so do not create it", Some(PodWait::GeneratedObject))
+        } else {
+            ("create it again", None)
+        };
+        let line = format!("{object} is missing; {advice}");
+        Some(Root { object, line, is_missing: true, since: None, wait })
     }
 
     fn claim(&self, name: &str) -> ObjectName {

@@ -119,7 +119,7 @@ impl PodState {
     }
 
     /// Returns the time at which the pod last stopped serving.
-    pub(super) fn unready_since(&self) -> Option<Timestamp> {
+    pub(crate) fn unready_since(&self) -> Option<Timestamp> {
         match self.phase {
             Phase::NotReady { since } => since,
             Phase::Unschedulable { .. } => Some(self.created),

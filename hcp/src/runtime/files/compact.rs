@@ -38,6 +38,10 @@ pub(super) fn drop_unjudged(object: &mut Value, kind: &str) {
         "ConfigMap" | "CustomResourceDefinition" => {
             keep("", &|key| ["kind", "metadata"].contains(&key));
         }
+        "Route" | "ControlPlaneComponent" => {
+            keep("", &|key| key != "spec");
+            keep("/status", &|key| key != "resources");
+        }
         "Node" => keep("/status", &|key| key != "images"),
         _ => {}
     }

@@ -197,6 +197,11 @@ impl Contents {
             )));
         }
         let known = given.or_else(|| self.start());
+        if known.is_none() && self.newest_change() == Timestamp::default() {
+            let text =
+                "no object in the files has a time, as in manifests; use `hcpctl check` for those";
+            return Ok((saved, false, StatusNotice::new("dump", text)));
+        }
         let (time, how) = if let Some(time) = known {
             (
                 time,

@@ -7,7 +7,9 @@ const RESOURCES: &str = "apiservices certificatesigningrequests clusteroperators
     endpoints endpointslices events hostedclusters hostedcontrolplanes ingresscontrollers leases \
     mutatingwebhookconfigurations nodepools nodes persistentvolumeclaims poddisruptionbudgets pods \
     services validatingwebhookconfigurations";
-/// The API groups of these resources.
+/// The resources that are read if a dump has them. A dump without them is still complete.
+const OPTIONAL: [&str; 3] = ["controlplanecomponents", "routes", "statefulsets"];
+/// The API groups of the needed resources.
 const GROUPS: &str = "admissionregistration.k8s.io apiregistration.k8s.io apps certificates.k8s.io \
     config.openshift.io coordination.k8s.io discovery.k8s.io hypershift.openshift.io \
     operator.openshift.io policy";
@@ -75,7 +77,9 @@ pub(super) fn has_objects(parts: &[&str]) -> bool {
         _ => return false,
     };
     let resource = resource.split('.').next().unwrap_or_default();
-    (namespace, resource) == ("openshift-ingress", "secrets") || is_needed(group, resource)
+    (namespace, resource) == ("openshift-ingress", "secrets")
+        || OPTIONAL.contains(&resource)
+        || is_needed(group, resource)
 }
 
 pub(super) fn is_needed_request(path: &str) -> bool {

@@ -20,9 +20,12 @@ use crate::runtime::status::fleet::{NotablePods, Surroundings};
 use crate::runtime::status::observation::Details;
 use crate::runtime::status::places::Places;
 use crate::runtime::status::problem::{Problem, Scope};
+use crate::runtime::status::related::{PARTS, RelatedObjects};
 use crate::runtime::status::retries::Retry;
 use crate::runtime::status::workloads::{Downtime, Operators};
-use crate::runtime::status::{ClusterObservation, FleetObservation, Part, Seen, objects};
+use crate::runtime::status::{
+    ClusterObservation, ClusterStatus, FleetObservation, Part, Seen, objects,
+};
 
 pub(super) fn observe(contents: &Contents, now: Timestamp) -> FleetObservation {
     let (side, mut unreadable) = (&contents.management, contents.unreadable.clone());
@@ -61,7 +64,13 @@ pub(super) fn observe(contents: &Contents, now: Timestamp) -> FleetObservation {
         seen.reports.places =
             Some(Places { management: Arc::clone(&index), hosted: hosted.index() });
         inside::add_to(seen, hosted, contents.is_own, &mut unreadable, now);
-        let diagnoses = diagnose_pools(seen, side, hosted, &mut unreadable, now);
+        let status = seen.judge(now);
+        // These objects only explain problems, and would take much memory in a large fleet.
+        if !status.problems.is_empty() || status.node_pools.iter().any(|pool| !pool.is_settled()) {
+            let plane = &status.control_plane_namespace;
+            seen.reports.related = Seen::Read(related(side, hosted, plane, now));
+        }
+        let diagnoses = diagnose_pools(seen, status, side, hosted, &mut unreadable, now);
         seen.reports.details =
             Some(Arc::new(Details { listing: None, diagnoses, actions: lacking() }));
     }
@@ -81,8 +90,10 @@ fn surroundings(side: &Side, unreadable: &mut Vec<String>, now: Timestamp) -> Su
     }
     side.values("Node").for_each(|node| nodes.add(&node));
     side.values("Event").for_each(|event| warnings.add(&event));
+    let mut operators = Operators::of(&typed(side.all("Deployment"), unreadable), false);
+    operators.add_shortages("StatefulSet", &typed(side.all("StatefulSet"), unreadable));
     Surroundings {
-        operators: Operators::of(&typed(side.all("Deployment"), unreadable), false),
+        operators,
         pods: Seen::Read(pods),
         nodes: side.seen("Node", Arc::new(nodes)),
         warnings: side.seen("Event", Arc::new(warnings)),
@@ -107,7 +118,8 @@ fn add_control_plane(seen: &mut ClusterObservation, contents: &Contents) {
         seen.reports.api_downtime = side.within("HostedControlPlane", plane).find_map(|found| {
             let object = found.value();
             let api = condition(&object, "KubeAPIServerAvailable")?;
-            (api["status"] == "False").then(|| Downtime { since: time(&api["lastTransitionTime"]) })
+            let since = time(&api["lastTransitionTime"]);
+            (api["status"] == "False").then_some(Downtime { since, is_scaled_to_zero: false })
         });
     }
     if let Some(saved) = contents.etcd.get(plane) {
@@ -130,14 +142,26 @@ fn add_control_plane(seen: &mut ClusterObservation, contents: &Contents) {
     seen.reports.gaps = missing.filter_map(|(part, _)| lacking::<()>().gap(part)).collect();
 }
 
+fn related(side: &Side, hosted: &Side, plane: &str, now: Timestamp) -> RelatedObjects {
+    let mut found = RelatedObjects::default();
+    for (_, kind) in PARTS {
+        side.within(kind, plane).for_each(|part| found.add_part(&part.value()));
+    }
+    // The Events of nodes are in the namespace `default`.
+    for event in side.within("Event", plane).chain(hosted.within("Event", "default")) {
+        found.add_event(&event.value(), now);
+    }
+    found
+}
+
 fn diagnose_pools(
     seen: &mut ClusterObservation,
+    status: ClusterStatus,
     side: &Side,
     hosted: &Side,
     unreadable: &mut Vec<String>,
     now: Timestamp,
 ) -> BTreeMap<String, Diagnosis> {
-    let status = seen.judge(now);
     let (plane, mut waiting) = (&status.control_plane_namespace, status.node_pools);
     waiting.retain(|pool| !pool.is_settled());
     if waiting.is_empty() {

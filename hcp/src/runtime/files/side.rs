@@ -156,7 +156,9 @@ impl Side {
 
     pub(super) fn index(&self) -> Arc<Index> {
         let mut index = Index::new();
-        for (kind, all) in self.0.iter().filter(|(kind, _)| *kind != "Event") {
+        // No next step opens these kinds.
+        let is_opened = |kind: &str| !["ControlPlaneComponent", "Event", "Route"].contains(&kind);
+        for (kind, all) in self.0.iter().filter(|(kind, _)| is_opened(kind)) {
             for ((namespace, name), object) in all {
                 let mut name = ObjectName::new(kind, namespace, name);
                 name.namespace.take_if(|namespace| namespace.is_empty());

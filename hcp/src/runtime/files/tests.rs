@@ -2,6 +2,8 @@ mod causes;
 mod evidence;
 mod inputs;
 mod progress;
+mod related;
+mod spec;
 
 use std::io::Write as _;
 

@@ -15,7 +15,10 @@ use kube::{Client, ResourceExt as _};
 use serde_json::json;
 use tokio::time::timeout;
 
-use super::{address, events, hosted, inside, journal, pools, remnants, secrets, user_view};
+use super::{
+    address, events, hosted, inside, journal, operators, pools, related, remnants, secrets,
+    user_view,
+};
 use crate::causes::causes;
 use crate::incidents::Reason;
 use crate::runtime::Error;
@@ -23,7 +26,7 @@ use crate::runtime::cluster::Cluster;
 use crate::runtime::status::observation::Details;
 use crate::runtime::status::retries::{OF_POOLS, hosted_reasons};
 use crate::runtime::status::user_view::expected_nodes;
-use crate::runtime::status::{ClusterObservation, ProblemStatus, Seen, operands};
+use crate::runtime::status::{ClusterObservation, Part, ProblemStatus, Seen, operands};
 
 /// The way to the details of one cluster.
 pub(crate) struct Inspection {
@@ -49,14 +52,19 @@ impl Inspection {
             let actions = async { Ok(events::read(&client, &cluster).await?) };
             let mut outside =
                 ClusterObservation::new(Arc::clone(&seen.cluster), seen.pools.clone());
-            let (run, listing, actions, diagnoses, ()) = tokio::join!(
+            let (run, shortages, listing, actions, diagnoses, ()) = tokio::join!(
                 self.within(1, journal::read(&client, &cluster)).boxed(),
+                self.within(1, operators::shortages(&client, &cluster.control_plane)).boxed(),
                 listing.boxed(),
                 self.within(2, actions),
                 self.add_inside(&client, &cluster, seen).boxed(),
                 self.add_outside(&client, &cluster, &mut outside).boxed(),
             );
             seen.reports.run = run;
+            seen.reports.gaps.extend(shortages.gap(Part::Workloads));
+            if let Seen::Read(shortages) = shortages {
+                seen.reports.shortages = shortages;
+            }
             seen.secrets = outside.secrets;
             seen.served = outside.served;
             seen.remnants = outside.remnants;
@@ -106,16 +114,27 @@ impl Inspection {
         let all = seen.pools.iter().map(|pool| &**pool);
         let waiting: Vec<_> = all.filter(|pool| waiting.contains(&pool.name_any())).collect();
         let diagnoses = pools::diagnoses(client, &hosted, &waiting, self.step * 2).boxed();
+        let related =
+            self.within(1, related::read(client, hosted.get(), &cluster.control_plane)).boxed();
+        let found;
         let Some(api) = hosted.get() else {
             seen.operators = hosted.map(|_| Vec::new());
             seen.requests = hosted.map(|_| Vec::new());
             seen.webhooks = hosted.map(|_| Vec::new());
-            return diagnoses.await;
+            (found, seen.reports.related) = tokio::join!(diagnoses, related);
+            return found;
         };
         let reasons = hosted_reasons();
-        let found;
-        (found, seen.operators, seen.requests, seen.webhooks, seen.reports.hosted_retries) = tokio::join!(
+        (
+            found,
+            seen.reports.related,
+            seen.operators,
+            seen.requests,
+            seen.webhooks,
+            seen.reports.hosted_retries,
+        ) = tokio::join!(
             diagnoses,
+            related,
             self.within(2, inside::operators(api)),
             self.within(2, inside::requests(api)),
             self.within(2, inside::webhooks(api)),

@@ -6,7 +6,9 @@ use kube::core::Request;
 use kube::{Client, Resource as _};
 use serde::Deserialize;
 
+use crate::runtime::Error;
 use crate::runtime::status::problem::Scope;
+use crate::runtime::status::shortage::Shortage;
 use crate::runtime::status::workloads::{NAMES, Operators, Workload};
 
 #[derive(Deserialize)]
@@ -26,6 +28,14 @@ pub(crate) async fn read(client: &Client) -> kube::Result<Operators> {
         all.extend(named(client, name).await?);
     }
     Ok(Operators::of(&all, true))
+}
+
+/// Finds the Deployments of one control plane that lack pods.
+pub(super) async fn shortages(client: &Client, plane: &str) -> Result<Vec<Shortage>, Error> {
+    let request =
+        Request::new(Deployment::url_path(&(), Some(plane))).list(&ListParams::default())?;
+    let all = client.request::<List>(request).await?.items;
+    Ok(Operators::of(&all, false).shortages_in(plane))
 }
 
 /// Asks the cache of the API server. For pages, it would read all Deployments from its etcd.

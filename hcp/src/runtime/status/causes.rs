@@ -3,15 +3,18 @@
 //! An effect loses nothing: its text follows that of the cause, and the metrics still count it.
 
 use hcp_core::api::HostedCluster;
+use hcp_core::conditions::find;
 use hcp_core::conditions::names::hosted_cluster_conditions::{
     DEGRADED, ETCD_AVAILABLE, ETCD_RECOVERY_ACTIVE, KUBE_API_SERVER_AVAILABLE,
     RECONCILIATION_ACTIVE, RECONCILIATION_SUCCEEDED,
 };
 use hcp_core::conditions::names::node_pool_conditions::ALL_NODES_HEALTHY;
+use hcp_core::conditions::names::reasons::NOT_FOUND;
+use hcp_core::facts::is_failing;
 
 use super::problem::{Fact, Problem, ProblemKind, Scope};
 use crate::NextAction;
-use crate::incidents::words::missing_object;
+use crate::incidents::words::{control_plane_of, missing_object};
 use crate::incidents::{ObjectName, Reason, Topic};
 
 /// The words of Go and of rustls for an expired certificate.
@@ -61,9 +64,12 @@ fn depth(problem: &Problem, is_in_runbook: bool) -> u8 {
             ProblemKind::PullSecret
             | ProblemKind::HeldMachines
             | ProblemKind::UnfinishedRun
+            | ProblemKind::MissingApi
             | ProblemKind::Incident(Topic::Certificate { .. } | Topic::Space | Topic::FullVolume),
             _,
         ) => 1,
+        // A pause by hand names its object.
+        (_, Reason::Paused) if problem.root.is_some() => 2,
         (ProblemKind::Incident(Topic::Pods { .. }), _) if !only_follows_api(problem) => 2,
         _ if problem.scope == Scope::Etcd => 3,
         (ProblemKind::Incident(Topic::Pods { .. }), _) => 4,
@@ -79,6 +85,7 @@ fn depth(problem: &Problem, is_in_runbook: bool) -> u8 {
         _ if problem.quotes(RECONCILIATION_SUCCEEDED) => 9,
         (ProblemKind::StuckPool(_) | ProblemKind::Incident(Topic::Operators), _) => 10,
         (ProblemKind::Incident(Topic::HostedNodes), _) => 12,
+        (ProblemKind::Shortage, _) => 13,
         _ => 11,
     }
 }
@@ -92,12 +99,16 @@ fn explains(cause: &Problem, effect: &Problem, is_in_runbook: bool) -> bool {
         || has_topic(effect, &Topic::SilentNodes)
         || effect.reason == Reason::ControllerStalled
         || effect.reason == Reason::AddressDown
+        || (effect.kind == ProblemKind::Shortage && effect.scope != Scope::Etcd)
         || [DEGRADED, ETCD_AVAILABLE, KUBE_API_SERVER_AVAILABLE]
             .iter()
             .any(|kind| shows(effect, kind));
     let missing = missing_object(cause.evidence());
     match (&cause.kind, cause.reason) {
         _ if missing.is_some() && missing == missing_object(effect.evidence()) => true,
+        (ProblemKind::MissingApi, _) => {
+            is_of_outage || effect.has(Fact::AwaitsGenerated) || effect.scope == Scope::Rollout
+        }
         _ if cause.has(Fact::HoldsDeletion) => effect.reason == Reason::SlowDeletion,
         (ProblemKind::Incident(topic), _) if *topic != Topic::Other => {
             follows(topic, cause.reason, effect)
@@ -115,7 +126,8 @@ fn explains(cause: &Problem, effect: &Problem, is_in_runbook: bool) -> bool {
             cause.kind != ProblemKind::UnknownPool
         }
         (_, Reason::Paused) => {
-            is_in_runbook && (only_follows_api(effect) || is_of_unready_nodes(effect))
+            effect.has(Fact::ScaledToZero)
+                || (is_in_runbook && (only_follows_api(effect) || is_of_unready_nodes(effect)))
         }
         // The check of the connection writes its result through the API.
         (_, Reason::EtcdDown) => {
@@ -215,7 +227,7 @@ fn follows(topic: &Topic, reason: Reason, effect: &Problem) -> bool {
     }
 }
 
-fn components(problem: &Problem) -> &[String] {
+pub(super) fn components(problem: &Problem) -> &[String] {
     match &problem.kind {
         ProblemKind::Incident(Topic::Pods { components, .. }) => components,
         _ => &[],
@@ -237,6 +249,26 @@ pub(super) fn of_pull_secret(cluster: &HostedCluster, problems: &[Problem]) -> O
     let text = format!("a registry refuses spec.pullSecret; put valid credentials into {secret}");
     let found = Problem::finding(Scope::Whole, text).because(first.reason);
     Some(Problem { kind: ProblemKind::PullSecret, ..found.at(secret, NextAction::InspectObject) })
+}
+
+/// Returns the cause of the pods that wait for objects which HyperShift generates after the API
+/// server.
+pub(super) fn of_missing_api(cluster: &HostedCluster, problems: &[Problem]) -> Option<Problem> {
+    let failing = |kind| find(cluster.conditions(), kind).filter(|found| is_failing(found));
+    let api = failing(KUBE_API_SERVER_AVAILABLE)?;
+    let is_missing = api.reason() == NOT_FOUND || api.message().contains("not found");
+    // The operator creates the API server only after etcd is available.
+    if !is_missing || failing(ETCD_AVAILABLE).is_some() {
+        return None;
+    }
+    let waiter = problems.iter().find(|problem| problem.has(Fact::AwaitsGenerated))?;
+    let text = format!("the control-plane operator has not created the API server: {api}");
+    let operator =
+        ObjectName::new("Deployment", &control_plane_of(cluster), "control-plane-operator");
+    let found = Problem::condition(Scope::Whole, api, text)
+        .because(waiter.reason)
+        .at(operator, NextAction::ReadRenewalLog);
+    Some(Problem { kind: ProblemKind::MissingApi, ..found })
 }
 
 /// Returns the cause of the problems that quote the refusal of a full etcd, for want of a diagnosis.
@@ -289,7 +321,7 @@ fn only_follows_api(problem: &Problem) -> bool {
 }
 
 /// Returns `true` if the problem quotes a condition of the `HostedCluster`.
-fn is_of_cluster(problem: &Problem) -> bool {
+pub(super) fn is_of_cluster(problem: &Problem) -> bool {
     matches!(problem.scope, Scope::Whole | Scope::Rollout)
         && matches!(problem.kind, ProblemKind::Condition { .. })
 }
@@ -305,6 +337,11 @@ pub(super) fn is_of_version(problem: &Problem) -> bool {
 
 /// Returns `true` if the text has this name as a whole word.
 fn names(problem: &Problem, name: &str) -> bool {
+    words_of(problem.evidence()).any(|word| word == name)
+}
+
+/// Splits a text so that the name of each object is one word.
+pub(super) fn words_of(text: &str) -> impl Iterator<Item = &str> {
     let is_gap = |letter: char| !(letter.is_alphanumeric() || "-.".contains(letter));
-    problem.evidence().split(is_gap).any(|word| word.trim_end_matches('.') == name)
+    text.split(is_gap).map(|word| word.trim_end_matches('.'))
 }

@@ -105,6 +105,7 @@ impl FleetObservation {
             seen.reports.operator_downtime =
                 around.operators.unattended.get(&control_plane).copied();
             seen.reports.rollout_loops = around.operators.loops_in(&control_plane);
+            seen.reports.shortages = around.operators.shortages_in(&control_plane);
             seen.reports.api_downtime =
                 around.operators.stopped_apis.get(&control_plane).copied().filter(|_| should_serve);
             seen
@@ -169,7 +170,7 @@ impl FleetObservation {
         let mut clusters: Vec<_> = self.clusters.iter().map(|seen| seen.judge(now)).collect();
         clusters.sort_unstable_by(|a, b| (b.severity, &a.cluster).cmp(&(a.severity, &b.cluster)));
         let mut problems = self.problems.clone();
-        problems.extend(self.orphans.iter().filter_map(|it| it.problem(now)));
+        problems.extend(self.orphans.iter().filter_map(|orphans| orphans.problem(now)));
         problems.extend(self.operator_loops.iter().filter_map(|it| it.problem(now)));
         problems.sort_by_key(Problem::order);
         let mut notices = self.notices.clone();
@@ -197,6 +198,7 @@ impl FleetObservation {
                 namespace: OPERATOR_NAMESPACE,
                 nodes: &self.nodes,
                 warnings: &self.warnings,
+                cluster: None,
             };
             action = NextAction::ReadOperatorLog;
             if let Some(pod) = pods::of_namespace(around, &self.operator_pods, false, now).pop() {

@@ -49,7 +49,10 @@ impl NotChecked {
     fn is_listed(&self, is_brief: bool) -> bool {
         !is_brief
             || !matches!(self.cause, Omission::NotAsked | Omission::Absent)
-            || matches!(self.part, Part::NodePools | Part::Deadlines)
+            || matches!(
+                self.part,
+                Part::NodePools | Part::Deadlines | Part::Conditions | Part::Karpenter
+            )
     }
 }
 

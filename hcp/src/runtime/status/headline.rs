@@ -28,6 +28,10 @@ pub(super) fn of(problem: &Problem) -> String {
         _ if problem.has(Fact::HoldsDeletion) => {
             "An earlier fault holds up the deletion".to_owned()
         }
+        (ProblemKind::MissingApi, ..) => "The API server was not created".to_owned(),
+        (ProblemKind::Shortage, Scope::Whole, Some((object, _))) => {
+            format!("The {} {} lacks pods", object.kind, object.name)
+        }
         (ProblemKind::HostedPods, ..) => "Pods in the hosted cluster cannot start".to_owned(),
         (ProblemKind::RolloutLoop, ..) => "A Deployment is rolled out again and again".to_owned(),
         (ProblemKind::HeldMachines, ..) => "A restore has left Machines paused".to_owned(),
@@ -52,6 +56,9 @@ pub(super) fn of(problem: &Problem) -> String {
         }
         (ProblemKind::UnknownPool, Scope::NodePool(pool), _) => {
             format!("The machines of node pool {pool} cannot be read")
+        }
+        (_, Scope::NodePool(pool), _) if problem.quotes("ReachedIgnitionEndpoint") => {
+            format!("No machine of node pool {pool} has fetched its configuration")
         }
         (_, Scope::NodePool(pool), _) => match Layer::of(problem) {
             Some(Layer::Instance) => format!("Instances of node pool {pool} do not run"),

@@ -12,7 +12,10 @@ use super::retries::{self, Retry};
 use super::row::{EtcdWatch, Row};
 use super::seen::{NotChecked, Omission, Part, Seen};
 use super::work::{deleted_at, has_served};
-use super::{ClusterStatus, RECENT_ACTIONS, StatusNotice, backups, causes, etcd, objects, restart};
+use super::{
+    ClusterStatus, RECENT_ACTIONS, StatusNotice, backups, causes, etcd, node_update, objects,
+    restart,
+};
 use crate::dump::redact;
 use crate::incidents::deletion::{self, Chain};
 use crate::incidents::space::{self, MemberSpace};
@@ -55,7 +58,12 @@ impl ClusterObservation {
                 retries::add_to(&mut row, found);
             }
             row.problems.extend(self.reports.rollout_loops.iter().filter_map(|it| it.problem(now)));
+            node_update::add_to(&mut row, now);
+            for shortage in &self.reports.shortages {
+                shortage.add_to(&mut row, self, now);
+            }
             row.problems.extend(causes::of_pull_secret(&self.cluster, &row.problems));
+            row.problems.extend(causes::of_missing_api(&self.cluster, &row.problems));
             if self.etcd.is_none() {
                 row.problems.extend(causes::of_full_etcd(&row.problems));
             }
@@ -63,7 +71,12 @@ impl ClusterObservation {
         if let Some(Some(run)) = self.reports.run.get() {
             run.add_to(&mut row.problems, now);
         }
-        row.status.not_checked = self.gaps(&row);
+        if let Some(related) = self.reports.related.get() {
+            row.problems.iter_mut().for_each(|problem| related.explain(problem));
+        }
+        let mut gaps = self.gaps(&row);
+        gaps.append(&mut row.status.not_checked);
+        row.status.not_checked = gaps;
         if let Some(why) = self.doubt_about_deadlines(&row) {
             row.status.not_checked.extend(Seen::<()>::Absent(why.to_owned()).gap(Part::Deadlines));
             row.lacks_evidence = true;
@@ -94,6 +107,7 @@ impl ClusterObservation {
     fn has_unfinished_work(&self, row: &Row) -> bool {
         let metadata = self.pools.iter().map(|pool| &pool.metadata).chain([&self.cluster.metadata]);
         !(row.rollout.is_finished() || row.waits_for_nodes)
+            || !row.progress.is_empty()
             || row.status.node_pools.iter().any(|pool| !pool.is_settled())
             || metadata.into_iter().any(|found| found.deletion_timestamp.is_some())
     }
@@ -151,10 +165,10 @@ impl ClusterObservation {
                 "the pod of the control-plane operator is being replaced",
             ));
         } else if let Some(downtime) = reports.operator_downtime {
-            row.problems.push(objects::unattended(plane).since(downtime.since));
+            row.problems.push(objects::unattended(plane, downtime));
         }
         row.problems
-            .extend(reports.api_downtime.map(|it| objects::stopped_api(plane).since(it.since)));
+            .extend(reports.api_downtime.map(|downtime| objects::stopped_api(plane, downtime)));
         if reports.lacks_backup_rule {
             row.status.notices.push(StatusNotice::new("no-backup-rule", "no backup rule matches"));
         }
@@ -337,6 +351,11 @@ impl ClusterObservation {
                 .chain([self.reports.operands.gap(Part::Causes)])
                 .flatten()
                 .find(|gap| gap.cause != Omission::NotAsked),
+            // These objects only explain problems.
+            self.reports
+                .related
+                .gap(Part::RelatedObjects)
+                .filter(|gap| gap.cause != Omission::NotAsked && !row.problems.is_empty()),
             self.reports.run.gap(Part::Runs),
             self.user_view.gap(Part::UserView),
             self.address.gap(Part::Address),
@@ -371,6 +390,10 @@ fn add_details(row: &mut Row, Details { listing, diagnoses, actions }: &Details)
     for pool in &mut row.status.node_pools {
         pool.diagnosis = diagnoses.get(&pool.name).cloned();
         let diagnosis = pool.diagnosis.as_ref().filter(|_| !is_paused);
+        // A machine that has had a node may be broken, whatever the reason in its condition is.
+        let mut holds = diagnosis.iter().flat_map(|found| &found.holds);
+        row.lacks_evidence |=
+            holds.any(|hold| hold.node.is_some() && hold.cause.machine_message().is_some());
         if let Some(mut stuck) = diagnosis.and_then(|found| Problem::of_pool(&pool.name, found)) {
             // The conditions of the pool tell what the diagnosis depends on.
             let known = row.problems.iter().filter(|known| known.scope == stuck.scope);

@@ -8,27 +8,34 @@ use hcp_core::conditions::names::hosted_cluster_conditions::{
     AVAILABLE, CLUSTER_VERSION_RELEASE_ACCEPTED, DEGRADED, ETCD_AVAILABLE, INFRASTRUCTURE_READY,
     KUBE_API_SERVER_AVAILABLE, RECONCILIATION_ACTIVE, RECONCILIATION_SUCCEEDED,
 };
-use hcp_core::conditions::names::node_pool_conditions::{ALL_MACHINES_READY, ALL_NODES_HEALTHY};
+use hcp_core::conditions::names::node_pool_conditions::{
+    ALL_MACHINES_READY, ALL_NODES_HEALTHY, SUPPORTED_VERSION_SKEW,
+};
 use hcp_core::conditions::{Condition, ConditionStatus, find};
+use hcp_core::facts::{Deviation, DeviationKind, MachineSummary, PoolVersions, is_failing};
 use hcp_core::jiff::Timestamp;
 use hcp_core::kube::{Resource, ResourceExt as _};
+use hcp_core::pause::upstream::is_paused;
 use hcp_core::pause::{HELD_NODES_ANNOTATION, MARKER_ANNOTATION, Marker};
 use hcp_core::platform::PlatformType;
+use hcp_core::upgrade::UpgradeRecord;
 use hcp_core::upgrade::rollout::{
     Phase, RolloutPolicy, RolloutState, Stuck, cluster_rollout, pool_rollout, waits_for_nodes,
 };
-use hcp_core::upgrade::{UpgradeRecord, obstacle};
+use hcp_core::{Rule as _, Severity};
 use hcp_nodepool::kube::STALLED;
 use hcp_nodepool::rollout::{Strategy, Update};
-use serde_json::json;
 
+use super::conditions;
 use super::notice::StatusNotice;
 use super::problem::{Fact, Problem, ProblemKind, Scope};
+use super::seen::{NotChecked, Part, Seen};
 use super::work::{
     Activity, Work, deleted_at, edited_at, has_other_size, has_served, installed, ready_nodes,
 };
+use super::workloads::Downtime;
 use crate::NextAction;
-use crate::incidents::words::{control_plane_of, missing_object, quote};
+use crate::incidents::words::{control_plane_of, is_named_in_spec, missing_object, quote};
 use crate::incidents::{ObjectName, Reason};
 use crate::run_id::RUN;
 
@@ -44,16 +51,6 @@ const START_GRACE: Duration = Duration::from_secs(60);
 /// The time until a new cluster has the condition `Available`.
 const FIRST_REPORT: Duration = Duration::from_secs(20);
 
-/// Conditions that only give advice when they have this status. Healthy clusters have them, too.
-const ADVICE: [(&str, ConditionStatus); 3] = [
-    ("ValidKubeVirtInfraNetworkMTU", ConditionStatus::False),
-    ("KubeVirtNodesLiveMigratable", ConditionStatus::False),
-    ("HostedClusterConfigurationDeprecated", ConditionStatus::True),
-];
-
-/// The words of the operator for a cluster that has no version yet.
-const NO_VERSION_YET: [&str; 2] = ["version is not available yet", "control plane version ():"];
-
 /// A hosted cluster and its node pools, with the states of their rollouts.
 pub(crate) struct ClusterView<'a> {
     cluster: &'a HostedCluster,
@@ -63,6 +60,7 @@ pub(crate) struct ClusterView<'a> {
     pub(crate) waits_for_nodes: bool,
     pub(crate) pools: Vec<(&'a NodePool, RolloutState)>,
     work: Option<Work>,
+    deviations: Vec<Deviation<'a>>,
     now: Timestamp,
 }
 
@@ -96,6 +94,7 @@ impl<'a> ClusterView<'a> {
             waits_for_nodes,
             work: Work::of_cluster(cluster, &rollout).filter(|_| !waits_for_nodes),
             rollout,
+            deviations: Deviation::of_cluster(cluster, now),
             pools: pools.map(|pool| (pool, pool_rollout(pool, None, &policy, now).state)).collect(),
             now,
         }
@@ -127,9 +126,10 @@ impl<'a> ClusterView<'a> {
                 do not unpause it; finish or undo that run";
             problems.push(Problem::finding(Scope::Whole, text).because(Reason::Unavailable));
         }
-        for condition in self.lasting_conditions() {
-            if !problems.iter().any(|problem| problem.shows(condition)) {
-                problems.extend(of_condition(condition));
+        let is_rolling = !(self.rollout.is_finished() || self.rollout == RolloutState::Unproven);
+        for deviation in self.lasting_deviations() {
+            if !problems.iter().any(|problem| problem.shows(deviation.condition)) {
+                problems.extend(conditions::of_cluster(deviation, is_rolling, self.now));
             }
         }
         problems.extend(slow_deletion(self.cluster, self.now).map(|text| {
@@ -137,7 +137,10 @@ impl<'a> ClusterView<'a> {
                 .because(Reason::SlowDeletion)
                 .since(deleted_at(self.cluster))
         }));
-        problems.extend(self.pools.iter().flat_map(|(pool, state)| of_pool(pool, state, self.now)));
+        for (pool, state) in &self.pools {
+            add_pool(&mut problems, pool, state, Some(self.cluster), self.now);
+            problems.extend(of_skew(self.cluster, pool, &problems));
+        }
         for (scope, work) in self.all_work().filter(|(_, work)| work.is_overdue(self.now)) {
             if problems.iter().all(|known| known.scope != scope) {
                 problems.push(self.of_overdue(scope, &work));
@@ -145,11 +148,47 @@ impl<'a> ClusterView<'a> {
         }
         problems.extend(held_machines(self.cluster));
         problems.extend(unreadable_records(self.cluster));
-        if let Some(pause) = of_pause(self.cluster) {
+        if let Some(pause) = of_pause(self.cluster).or_else(|| self.of_manual_pause()) {
             problems.retain(|problem| !problem.quotes(RECONCILIATION_ACTIVE));
             problems.push(pause);
         }
         problems
+    }
+
+    /// Returns the conditions that say nothing, and the nodes that no pool describes.
+    pub(super) fn gaps(&self) -> Vec<NotChecked> {
+        let mut deviations: Vec<_> =
+            self.lasting_deviations().map(|found| (Scope::Whole, found)).collect();
+        for (pool, state) in &self.pools {
+            let is_busy = is_busy(pool, state, Some(self.cluster), self.now);
+            let due = conditions::due_in_pool(pool, is_busy, self.now);
+            deviations.extend(due.into_iter().map(|found| (scope_of(pool), found)));
+        }
+        let mut gaps = conditions::gaps(&deviations);
+        if self.cluster.spec.has_auto_node() {
+            let why = "spec.autoNode creates nodes without a node pool".to_owned();
+            gaps.extend(Seen::<()>::Absent(why).gap(Part::Karpenter));
+        }
+        gaps
+    }
+
+    /// Reports a pause without our marker. A manual restore may be running, so the problem does not
+    /// advise to unpause.
+    fn of_manual_pause(&self) -> Option<Problem> {
+        let until = self.cluster.spec.paused_until.as_deref();
+        if !is_paused(until, self.now) || self.is_arriving() {
+            return None;
+        }
+        let text = format!(
+            "paused by spec.pausedUntil ({}); the operators change nothing, and its conditions may be out of date",
+            quote(until?)
+        );
+        let inactive = find(self.cluster.conditions(), RECONCILIATION_ACTIVE)
+            .filter(|active| active.status == ConditionStatus::False);
+        let object =
+            ObjectName::new("HostedCluster", &self.cluster.namespace()?, &self.cluster.name_any());
+        let found = Problem::finding(Scope::Whole, text).because(Reason::Paused);
+        Some(found.since(inactive.and_then(Condition::since)).at(object, NextAction::InspectObject))
     }
 
     /// Returns the work on the cluster, and on each pool.
@@ -157,12 +196,18 @@ impl<'a> ClusterView<'a> {
         let pools = self.pools.iter().filter_map(|(pool, state)| {
             Some((scope_of(pool), Work::of_pool(pool, state, Some(self.cluster))?))
         });
-        self.work.map(|work| (Scope::Rollout, work)).into_iter().chain(pools)
+        let own = [(Scope::Rollout, self.work), (Scope::Whole, self.key_rotation())];
+        own.into_iter().filter_map(|(scope, work)| Some((scope, work?))).chain(pools)
+    }
+
+    fn key_rotation(&self) -> Option<Work> {
+        self.deviations.iter().find_map(Work::of_key_rotation)
     }
 
     /// Returns `true` for a new cluster whose etcd and API are not due yet.
     pub(super) fn is_starting(&self) -> bool {
-        // The operator writes `Available` within seconds, after some other conditions. Only `Available` shows a start.
+        // The operator writes `Available` within seconds, after some other conditions. Only `Available` shows a
+        // start.
         let created = self.work.and_then(|work| work.since);
         let is_reported = find(self.cluster.conditions(), AVAILABLE).is_some()
             || created > Some(self.now - FIRST_REPORT);
@@ -189,9 +234,9 @@ impl<'a> ClusterView<'a> {
     }
 
     pub(super) fn notices(&self) -> Vec<StatusNotice> {
-        let advice = self.cluster.conditions().iter().filter(|condition| is_advice(condition));
+        let advice = self.deviations.iter().filter(|found| found.kind == DeviationKind::Advice);
         let line = |condition: &Condition| quote(&condition.to_string());
-        let advice = advice.map(|condition| StatusNotice::new("advice", &line(condition)));
+        let advice = advice.map(|found| StatusNotice::new("advice", &line(found.condition)));
         let open =
             self.open_stage().map(|stage| format!("the installation waits: {}", line(stage)));
         advice.chain(open.map(|text| StatusNotice::new("installation", &text))).collect()
@@ -257,7 +302,7 @@ impl<'a> ClusterView<'a> {
         let condition = |kind| find(self.cluster.conditions(), kind);
         // In an installation, the API serves for some time before the cluster is first available.
         let has_stopped = has_served(self.cluster)
-            && (condition(KUBE_API_SERVER_AVAILABLE).is_some_and(is_bad)
+            && (condition(KUBE_API_SERVER_AVAILABLE).is_some_and(is_failing)
                 || available.since()
                     > condition(CLUSTER_VERSION_RELEASE_ACCEPTED).and_then(Condition::since));
         let should_serve = (self.version.is_some() || has_stopped)
@@ -294,9 +339,7 @@ impl<'a> ClusterView<'a> {
         };
         let namespace = self.cluster.namespace().unwrap_or_default();
         // An object that the spec does not name would be in the control-plane namespace.
-        let is_named = |(_, name): &(&str, &str)| {
-            json!(self.cluster.spec).to_string().contains(&format!("\"{name}\""))
-        };
+        let is_named = |(_, name): &(&str, &str)| is_named_in_spec(self.cluster, name);
         let (root, text) = match missing_object(failure.message()).filter(is_named) {
             Some((kind, name)) => (
                 ObjectName::new(kind, &namespace, name),
@@ -307,18 +350,20 @@ impl<'a> ClusterView<'a> {
         Problem::condition(Scope::Whole, failure, text).at(root, NextAction::ReadOperatorLog)
     }
 
-    /// Returns the conditions of the cluster that should be good by now.
-    fn lasting_conditions(&self) -> impl Iterator<Item = &Condition> {
+    /// Returns the deviations of the cluster that should have ended by now.
+    fn lasting_deviations(&self) -> impl Iterator<Item = Deviation<'a>> {
         // Most conditions are bad during the installation, which has deadlines of its own.
         let are_due = self.version.is_some() || self.waits_for_nodes || self.has_had_nodes();
-        let conditions = self.cluster.conditions().iter().filter(move |_| are_due);
-        // Without nodes, the operators inside the cluster fail.
-        let conditions = conditions.filter(|condition| {
-            !(self.waits_for_nodes && condition.kind.starts_with("ClusterVersion"))
-        });
-        conditions.filter(|condition| {
-            condition.may_have_lasted(CONDITION_GRACE, self.now)
-                && !self.work.is_some_and(|work| work.explains(condition, self.now))
+        let all_work = [self.work, self.key_rotation()];
+        self.deviations.iter().copied().filter(move |Deviation { condition, .. }| {
+            // Without nodes, the operators inside the cluster fail.
+            let needs_nodes = self.waits_for_nodes && condition.kind.starts_with("ClusterVersion");
+            let is_explained =
+                all_work.iter().flatten().any(|work| work.explains(condition, self.now));
+            are_due
+                && condition.may_have_lasted(CONDITION_GRACE, self.now)
+                && !needs_nodes
+                && !is_explained
         })
     }
 }
@@ -368,43 +413,63 @@ fn has_timely(pool: &NodePool, activity: Activity, now: Timestamp) -> bool {
     Work::of_machines(pool).is_some_and(|work| work.is_timely(activity, now))
 }
 
-fn is_advice(condition: &Condition) -> bool {
-    ADVICE.contains(&(condition.kind.as_str(), condition.status))
+/// Returns `true` if work within its deadline, or a state with a problem of its own, explains the
+/// conditions of a pool.
+fn is_busy(
+    pool: &NodePool,
+    state: &RolloutState,
+    cluster: Option<&HostedCluster>,
+    now: Timestamp,
+) -> bool {
+    !(state.is_finished() || *state == RolloutState::Unproven)
+        || Work::of_pool(pool, state, cluster).is_some_and(|work| !work.is_overdue(now))
 }
 
-fn of_condition(condition: &Condition) -> Option<Problem> {
-    let text = match obstacle(condition) {
-        _ if is_advice(condition) => return None,
-        Some((_, remedy)) => format!("{condition}; {remedy}"),
-        None if is_bad(condition) => condition.to_string(),
-        None => return None,
-    };
-    let without_advice = Some(condition.to_string());
-    Some(Problem { without_advice, ..Problem::condition(Scope::Whole, condition, text) })
-}
-
-fn of_pool(pool: &NodePool, state: &RolloutState, now: Timestamp) -> impl Iterator<Item = Problem> {
-    // The rollout judges all other conditions of a pool.
-    let is_unjudged = |condition: &&Condition| {
-        ["Conflict", "Skew", "Degraded"].iter().any(|end| condition.kind.ends_with(end))
-            // The operator cannot judge the skew before a new cluster has a version.
-            && !NO_VERSION_YET.iter().any(|words| condition.message().contains(words))
-    };
-    let bad = pool.conditions().iter().filter(is_unjudged).filter(|condition| is_bad(condition));
-    let bad =
-        bad.map(|condition| Problem::condition(scope_of(pool), condition, condition.to_string()));
+/// Adds the problems of a pool that its rollout does not show.
+fn add_pool(
+    problems: &mut Vec<Problem>,
+    pool: &NodePool,
+    state: &RolloutState,
+    cluster: Option<&HostedCluster>,
+    now: Timestamp,
+) {
     let is_shown = matches!(state, RolloutState::Stuck(Stuck { why: Some(why), .. }) if why.kind == ALL_NODES_HEALTHY);
     let is_excused = is_shown || has_timely(pool, Activity::Scaling, now);
     let missing = missing_nodes(pool, now).filter(|_| !is_excused);
-    let deletion = slow_deletion(pool, now)
-        .map(|text| Problem::finding(scope_of(pool), text).since(deleted_at(pool)));
-    bad.chain(missing).chain(deletion)
+    let is_busy = missing.is_some() || is_busy(pool, state, cluster, now);
+    let scope = scope_of(pool);
+    for deviation in conditions::due_in_pool(pool, is_busy, now) {
+        let kind = &deviation.condition.kind;
+        if !problems.iter().any(|known| known.scope == scope && known.quotes(kind)) {
+            problems.extend(conditions::of_pool(pool, deviation));
+        }
+    }
+    problems.extend(missing);
+    if let Some(text) = slow_deletion(pool, now) {
+        problems.push(Problem::finding(scope, text).since(deleted_at(pool)));
+    }
+}
+
+/// Reports nodes that Kubernetes does not support with their control plane. Older operators have no
+/// condition for that.
+fn of_skew(cluster: &HostedCluster, pool: &NodePool, known: &[Problem]) -> Option<Problem> {
+    let scope = scope_of(pool);
+    let is_shown =
+        |problem: &Problem| problem.scope == scope && problem.quotes(SUPPORTED_VERSION_SKEW);
+    if ready_nodes(pool) == 0 || known.iter().any(is_shown) {
+        return None;
+    }
+    let findings = PoolVersions::of(cluster, pool).skew_of_nodes()?;
+    let rule = findings.into_iter().find(|found| found.severity == Severity::Refusal)?.rule;
+    Some(Problem::finding(scope, format!("{rule}; {}", rule.remedy())))
 }
 
 /// Returns the problems of a pool whose cluster is not at hand.
 pub(crate) fn of_lone_pool(pool: &NodePool, now: Timestamp) -> Vec<Problem> {
     let state = pool_rollout(pool, None, &RolloutPolicy::default(), now).state;
-    of_pool_rollout(pool, &state, None, now).into_iter().chain(of_pool(pool, &state, now)).collect()
+    let mut problems = Vec::from_iter(of_pool_rollout(pool, &state, None, now));
+    add_pool(&mut problems, pool, &state, None, now);
+    problems
 }
 
 /// Reports the Machines that a restore has left paused.
@@ -467,11 +532,12 @@ pub(crate) fn is_in_runbook(cluster: &HostedCluster) -> bool {
 }
 
 /// Describes a control plane whose operator does not run.
-pub(crate) fn unattended(namespace: &str) -> Problem {
+pub(crate) fn unattended(namespace: &str, downtime: Downtime) -> Problem {
+    let advice = if downtime.is_scaled_to_zero { "" } else { "; look at the pods there" };
     let text = format!(
-        "has no ready pod in {namespace}, so the API may be down although the conditions are good; look at the pods there"
+        "{downtime} in {namespace}, so the API may be down although the conditions are good{advice}"
     );
-    Problem::finding(Scope::ControlPlaneOperator, text)
+    downtime.problem(Scope::ControlPlaneOperator, text)
 }
 
 /// Returns `true` if a cluster has served or is paused, and is not being deleted.
@@ -481,26 +547,9 @@ pub(crate) fn should_serve(cluster: &HostedCluster) -> bool {
 }
 
 /// Describes an outage that stale conditions do not show.
-pub(crate) fn stopped_api(namespace: &str) -> Problem {
-    let text = format!("the API is down: Deployment {namespace}/kube-apiserver has no ready pod");
-    Problem::finding(Scope::Whole, text).because(Reason::Unavailable)
-}
-
-/// Returns `true` if a condition has the wrong status for its name. Newer operators add conditions.
-fn is_bad(condition: &Condition) -> bool {
-    let Condition { kind, status, .. } = condition;
-    let ends = |all: &[&str]| all.iter().any(|end| kind.ends_with(end));
-    match status {
-        ConditionStatus::True => ends(&["Degraded", "Conflict"]),
-        _ if ends(&["Succeeding"]) => true,
-        ConditionStatus::False => {
-            kind.starts_with("Valid")
-                || ends(&["Available", "Reachable", "Ready", "Found", "Succeeded", "Skew"])
-                || ends(&["Created"])
-        }
-        // The operator could not check what this condition is about.
-        _ => ["Error", "Failed", "Failure"].iter().any(|end| condition.reason().ends_with(end)),
-    }
+pub(crate) fn stopped_api(namespace: &str, downtime: Downtime) -> Problem {
+    let text = format!("the API is down: Deployment {namespace}/kube-apiserver {downtime}");
+    downtime.problem(Scope::Whole, text).because(Reason::Unavailable)
 }
 
 /// Describes a pool that has had too few nodes for some time.
@@ -518,7 +567,8 @@ pub(crate) fn missing_nodes(pool: &NodePool, now: Timestamp) -> Option<Problem> 
     // The autoscaler may want more than the minimum. Only the message shows how many machines there are.
     let is_in_place = matches!(update, Update::InPlace { .. });
     let sick = bad(ALL_NODES_HEALTHY).filter(|_| is_in_place && pool.spec.auto_scaling.is_some());
-    let all = wanted.max(present.saturating_add(sick.map_or(0, machines_in)));
+    let sick = sick.map_or(0, |condition| MachineSummary::of(condition).failing);
+    let all = wanted.max(present.saturating_add(sick.try_into().unwrap_or(i32::MAX)));
     let is_short = present.saturating_add_unsigned(update.resolve(all.unsigned_abs()).1) < all;
     let ready = bad("Ready").or_else(|| bad(ALL_NODES_HEALTHY).filter(|_| is_short))?;
     // On this platform, the operator counts no nodes.
@@ -530,16 +580,8 @@ pub(crate) fn missing_nodes(pool: &NodePool, now: Timestamp) -> Option<Problem> 
         // Only the condition shows how many nodes the autoscaler wants.
         pool.spec.auto_scaling.as_ref().map(|_| ready.to_string())
     };
-    let found = Problem::finding(scope_of(pool), text?).since(ready.since());
+    let found = Problem::finding(scope_of(pool), text?).since(ready.since()).quoting(ready);
     Some(found.with(Fact::LacksNodes, true).with(Fact::AwaitsMachines, awaits_machines(pool)))
-}
-
-/// Returns the number of machines that a condition complains about. Older operators only list them.
-fn machines_in(condition: &Condition) -> i32 {
-    let text = condition.message();
-    let listed = text.lines().filter(|line| line.starts_with("Machine ")).count();
-    let counted = text.split_once(" of ").and_then(|(number, _)| number.parse().ok());
-    counted.unwrap_or_else(|| listed.try_into().unwrap_or(i32::MAX))
 }
 
 /// Returns `true` if the machines that are not ready still have time. A new size has no rollout of its
@@ -557,8 +599,8 @@ fn is_being_scaled(pool: &NodePool, state: &RolloutState, now: Timestamp) -> boo
 
 /// Returns `true` if the operator should have worked on a pool by now. It reports many of its errors only in events.
 pub(crate) fn is_ignored(pool: &NodePool, state: &RolloutState, now: Timestamp) -> bool {
-    let is_off =
-        has_other_size(pool) && find(pool.conditions(), "Ready").is_none_or(|ready| !is_bad(ready));
+    let is_off = has_other_size(pool)
+        && find(pool.conditions(), "Ready").is_none_or(|ready| !is_failing(ready));
     edited_at(pool).is_some_and(|time| time < now - CONDITION_GRACE)
         && pool.spec.platform.kind != PlatformType::None
         && (*state == RolloutState::Unproven || (state.is_finished() && is_off))

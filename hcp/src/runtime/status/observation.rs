@@ -16,8 +16,10 @@ use super::command::BackupSettings;
 use super::operands::Operands;
 use super::places::Places;
 use super::problem::Problem;
+use super::related::RelatedObjects;
 use super::retries::Retry;
 use super::row::{EtcdWatch, Freshness};
+use super::shortage::Shortage;
 use super::unfinished_run::UnfinishedRun;
 use super::workloads::{Downtime, RolloutLoop};
 use super::{ActionStatus, EtcdUsage, NotChecked, Seen, UserView};
@@ -118,6 +120,8 @@ pub(crate) struct Reports {
     /// The places of the objects, if they were read from files.
     pub(crate) places: Option<Places>,
     pub(crate) rollout_loops: Vec<RolloutLoop>,
+    pub(crate) shortages: Vec<Shortage>,
+    pub(crate) related: Seen<RelatedObjects>,
     /// `true` if the node pools were not read, so that the cluster may have any.
     pub(crate) lacks_pools: bool,
     /// `true` if the time of the observation is a guess, so that any deadline may have passed.

@@ -56,8 +56,12 @@ impl Operands {
     pub(super) fn explain(&self, incident: &mut Incident, now: Timestamp) {
         let (nodes, warnings) = (&Nodes::default(), &self.warnings);
         let lines = self.pods.iter().flat_map(|(namespace, all)| {
-            let found =
-                pods::of_namespace(Dependencies { namespace, nodes, warnings }, all, false, now);
+            let found = pods::of_namespace(
+                Dependencies { namespace, nodes, warnings, cluster: None },
+                all,
+                false,
+                now,
+            );
             let refused =
                 warnings.refusals(namespace, now).into_iter().map(|(workload, warning)| {
                     format!("pods cannot be created for {}; {}", workload.name, warning.line())

@@ -1,7 +1,9 @@
 //! Reads the status of members and pools from reports and objects.
 
 use hcp_core::api::NodePool;
+use hcp_core::conditions::names::node_pool_conditions::ALL_NODES_HEALTHY;
 use hcp_core::conditions::{ConditionStatus, find};
+use hcp_core::facts::MachineSummary;
 use hcp_core::upgrade::rollout::RolloutState;
 use hcp_etcd::Report;
 use hcp_nodepool::kube::STALLED;
@@ -45,6 +47,10 @@ impl PoolStatus {
         let status = pool.status.as_ref();
         let ready = count(status.and_then(|status| status.replicas).unwrap_or(0));
         let wanted = match &pool.spec.auto_scaling {
+            // Only the conditions show the first machines that the autoscaler has asked for.
+            Some(bounds) if ready == 0 => {
+                machines(pool).min(count(bounds.max)).max(count(bounds.min))
+            }
             Some(bounds) => ready.max(count(bounds.min)),
             None => count(pool.spec.replicas.unwrap_or(0)),
         };
@@ -74,6 +80,11 @@ fn nodes_of_new_version(pool: &NodePool) -> Option<u32> {
     let groups = status.nodes_info.as_ref()?.node_versions.iter();
     let new = groups.filter(|group| Some(&group.ocp_version) != status.version.as_ref());
     new.map(|group| count(group.ready_node_count)).reduce(u32::saturating_add)
+}
+
+fn machines(pool: &NodePool) -> u32 {
+    let total = find(pool.conditions(), ALL_NODES_HEALTHY).map(MachineSummary::of);
+    total.and_then(|summary| summary.total?.try_into().ok()).unwrap_or(0)
 }
 
 fn count(number: i32) -> u32 {

@@ -7,14 +7,16 @@ use std::fmt;
 use hcp_core::Rule as _;
 use hcp_core::conditions::Condition;
 use hcp_core::conditions::names::hosted_cluster_conditions::RECONCILIATION_SUCCEEDED;
+use hcp_core::facts::MachineSummary;
 use hcp_core::jiff::Timestamp;
 use hcp_nodepool::diagnosis::{Cause, Diagnosis, State};
 
 use super::ProblemStatus;
+use super::evidence::{self, ObjectReport, ProblemEvidence};
 use crate::NextAction;
 use crate::dump::redact;
 use crate::incidents::words::{is_refused_pull, quote, some_of};
-use crate::incidents::{Incident, ObjectName, Reason, Severity, Topic};
+use crate::incidents::{Incident, ObjectName, PodWait, Reason, Severity, Topic};
 
 /// The length up to which a foreign text is shorter to read twice than to look up.
 const REPEATABLE: usize = 50;
@@ -39,6 +41,10 @@ pub(crate) struct Problem {
     pub(super) extent: Vec<String>,
     /// The causes that hold a stuck pool, without the names of its machines.
     pub(super) holds: BTreeSet<String>,
+    /// The message of a condition that `text` contains.
+    pub(super) quoted: Option<String>,
+    /// The messages of machines and other related objects.
+    pub(super) reports: Vec<ObjectReport>,
     /// The problems that this one explains.
     pub(super) effects: Vec<Self>,
 }
@@ -106,6 +112,10 @@ pub(super) enum ProblemKind {
     HostedPods,
     /// A Deployment is rolled out again and again.
     RolloutLoop,
+    /// A workload of the control plane lacks pods.
+    Shortage,
+    /// The operator has not created the Deployment of the API server.
+    MissingApi,
 }
 
 /// Something that rules must know about a problem, whatever its wording.
@@ -125,6 +135,12 @@ pub(super) enum Fact {
     RefusedPull,
     /// The cluster had lost its access to the cloud before its deletion began.
     HoldsDeletion,
+    /// Somebody has set the replicas of a workload to zero.
+    ScaledToZero,
+    /// Pods wait for a management node that is cordoned and not ready.
+    AwaitsNodeUpdate,
+    /// Pods wait for a Secret or a ConfigMap that HyperShift generates.
+    AwaitsGenerated,
 }
 
 impl Problem {
@@ -137,6 +153,21 @@ impl Problem {
         let since = condition.since().filter(|_| condition.kind != RECONCILIATION_SUCCEEDED);
         Self { kind, since, ..Self::finding(scope, text) }
             .with(Fact::RefusedPull, is_refused_pull(condition.message()))
+            .quoting(condition)
+    }
+
+    /// Notes that the text contains the message of a condition. The machines in it become evidence.
+    pub(super) fn quoting(mut self, condition: &Condition) -> Self {
+        let message = condition.redacted_message();
+        self.quoted = Some(message.trim_end().to_owned()).filter(|message| !message.is_empty());
+        if matches!(self.scope, Scope::NodePool(_)) {
+            for (name, report) in MachineSummary::of(condition).machines {
+                // The Machine itself has this message without the reason.
+                let message = report.split_once(": ").map_or(report, |(_, message)| message);
+                self.reports.push(of_machine(name, message));
+            }
+        }
+        self
     }
 
     pub(crate) fn finding(scope: Scope, text: impl Into<String>) -> Self {
@@ -153,6 +184,8 @@ impl Problem {
             shared_cause: None,
             extent: Vec::new(),
             holds: BTreeSet::new(),
+            quoted: None,
+            reports: Vec::new(),
             effects: Vec::new(),
         }
     }
@@ -161,7 +194,9 @@ impl Problem {
         let found = Self::finding(Scope::Whole, incident.message)
             .because(incident.reason)
             .at(incident.object, incident.next_action)
-            .with(Fact::RefusedPull, incident.is_refused_pull);
+            .with(Fact::RefusedPull, incident.is_refused_pull)
+            .with(Fact::AwaitsNodeUpdate, incident.wait == Some(PodWait::NodeUpdate))
+            .with(Fact::AwaitsGenerated, incident.wait == Some(PodWait::GeneratedObject));
         Self {
             kind: ProblemKind::Incident(incident.topic),
             shared_cause: incident.shared_cause,
@@ -188,8 +223,13 @@ impl Problem {
             .with(Fact::RefusedPull, has(|cause| matches!(cause, Cause::Refused { message, .. } | Cause::Instance { message, .. } | Cause::UpdateFailed { message, .. } if is_refused_pull(message))))
             .with(Fact::AwaitsMachines, has(|cause| matches!(cause, Cause::ClusterApiBehind { .. } | Cause::Termination { .. })));
         let holds = some_of(stuck.clone().map(ToString::to_string));
+        let reports = stuck.clone().filter_map(|hold| {
+            let message = hold.cause.machine_message().filter(|text| text.len() > REPEATABLE)?;
+            Some(of_machine(hold.machine.as_ref()?, message))
+        });
         Some(Self {
             kind,
+            reports: reports.collect(),
             since: stuck.clone().filter_map(|hold| hold.since).min(),
             without_advice: diagnosis
                 .is_stuck()
@@ -286,6 +326,11 @@ impl Problem {
         };
         let reason = self.worst_reason();
         let others = self.with_effects().map(|problem| problem.reason);
+        let groups = evidence::grouped(self.with_effects().flat_map(|problem| &problem.reports));
+        let shown = groups[..groups.len().min(evidence::SHOWN)].concat();
+        let message = self.quote_once(message, &shown);
+        let evidence: Vec<_> =
+            groups.iter().filter_map(|group| ProblemEvidence::of(group)).collect();
         ProblemStatus {
             reason,
             severity: self.severity(),
@@ -293,7 +338,8 @@ impl Problem {
             since: self
                 .since
                 .or_else(|| self.effects.iter().filter_map(|effect| effect.since).min()),
-            message: redact::text(&self.quote_once(message)).into_owned(),
+            message: format!("{}{}", redact::text(&message), evidence::lines(&evidence)),
+            evidence,
             command: None,
             next_action,
             node_pool,
@@ -309,22 +355,39 @@ impl Problem {
     }
 
     /// Puts the message of each condition on one line of limited length, and names its repetitions.
-    fn quote_once(&self, mut text: String) -> String {
-        let mut messages: Vec<_> = self.with_effects().filter_map(Self::foreign_text).collect();
+    /// The `reports` follow as evidence, so the text only refers to them.
+    fn quote_once(&self, mut text: String, reports: &[&ObjectReport]) -> String {
+        const BELOW: &str = "(see the evidence)";
+        let refer = |mut text: String| {
+            for report in reports.iter().filter(|report| report.message.len() > REPEATABLE) {
+                // The diagnosis of a pool puts each message on one line.
+                let words = report.message.split_whitespace().filter(|word| *word != "*");
+                let line = words.collect::<Vec<_>>().join(" ");
+                text = text.replace(&report.message, BELOW).replace(&line, BELOW);
+            }
+            text
+        };
+        let mut messages: Vec<_> = self
+            .with_effects()
+            .filter_map(|problem| Some((problem.quoted.as_ref()?, problem)))
+            .collect();
         // One message may contain another.
-        messages.sort_by_key(|message| Reverse(message.len()));
-        for message in messages {
+        messages.sort_by_key(|(message, _)| Reverse(message.len()));
+        for (message, problem) in messages {
             let Some((before, after)) = text.split_once(message) else { continue };
-            let line = quote(message);
-            let again = if message.len() > REPEATABLE { "(as above)" } else { &line };
+            let lists_machines = problem
+                .reports
+                .iter()
+                .any(|report| message.contains(&format!("Machine {}: ", report.object.name)));
+            let line = match message.split_once("Machine ") {
+                Some(("", _)) if lists_machines => BELOW.to_owned(),
+                Some((count, _)) if lists_machines && count.ends_with('\n') => quote(count),
+                _ => quote(&refer(message.clone())),
+            };
+            let again = if line.len() > REPEATABLE { "(as above)" } else { &line };
             text = format!("{before}{line}{}", after.replace(message, again));
         }
-        text
-    }
-
-    fn foreign_text(&self) -> Option<&str> {
-        let ProblemKind::Condition { message, .. } = &self.kind else { return None };
-        Some(message.trim_end()).filter(|message| !message.is_empty())
+        refer(text)
     }
 
     /// Returns names for the cause and its effects. They outlast pods and messages, and are valid
@@ -387,6 +450,11 @@ impl Problem {
     pub(crate) fn includes(&self, other: &Self) -> bool {
         self.scope == other.scope && self.text.contains(&other.text)
     }
+}
+
+fn of_machine(name: &str, message: &str) -> ObjectReport {
+    let message = redact::text(message.trim_end()).into_owned();
+    ObjectReport { object: ObjectName::global("Machine", name), message }
 }
 
 /// Shortens a name to 63 characters. It then ends with a checksum, because the nodes of a pool

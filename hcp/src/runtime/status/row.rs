@@ -141,7 +141,7 @@ impl Row {
             node_pools,
             actions: Vec::new(),
             deletion: None,
-            not_checked: Vec::new(),
+            not_checked: view.gaps(),
             notices: view.notices(),
             accepted: Vec::new(),
             acceptances: BTreeMap::new(),
@@ -149,12 +149,13 @@ impl Row {
         let mut row = Self {
             acceptances: Acceptances::of(cluster, &mut status.notices, now),
             restart: Restart::of(cluster, &RolloutPolicy::default(), now),
-            lacks_evidence: pools.is_none(),
+            lacks_evidence: pools.is_none()
+                || status.not_checked.iter().any(|gap| gap.part == Part::Conditions),
             has_had_nodes: view.has_had_nodes(),
             no_node_serves: status.node_pools.iter().any(|pool| pool.wanted > 0)
                 && status.node_pools.iter().all(|pool| pool.ready == 0)
                 && cluster.spec.platform.kind != PlatformType::None
-                && !cluster.spec.other.contains_key("autoNode"),
+                && !cluster.spec.has_auto_node(),
             status,
             problems: view.problems(),
             backups: BackupSettings::default(),
@@ -209,7 +210,8 @@ impl Row {
             let mut empty =
                 Problem::finding(Scope::NodePool(name), text).with(Fact::LacksNodes, true);
             empty.extent.push("no-nodes".to_owned());
-            if self.is_deleted {
+            // The autoscaler may leave a pool empty.
+            if self.is_deleted || (pool.spec.auto_scaling.is_some() && pool.least_size() == 0) {
                 continue;
             }
             if let Some(known) = self.problems.iter_mut().find(|known| known.scope == empty.scope) {

@@ -112,6 +112,16 @@ pub enum Part {
     UserVolumes,
     /// The journal of an unfinished restore, move or recovery.
     Runs,
+    /// Conditions that the operator should know, and reports as `Unknown`.
+    Conditions,
+    /// Conditions that an older control plane does not report.
+    NewerConditions,
+    /// The nodes that Karpenter creates.
+    Karpenter,
+    /// The Routes, components and Events that may explain a problem.
+    RelatedObjects,
+    /// The Deployments of the control plane.
+    Workloads,
 }
 
 /// The reason why a check is missing.
@@ -127,8 +137,8 @@ pub enum Omission {
     Forbidden,
     /// The check needs a look at this cluster alone, or a request. This changes no severity.
     NotAsked,
-    /// The cluster or the files do not have what the check needs. Only for the node pools and the
-    /// deadlines is the cluster at best `unknown`.
+    /// The cluster or the files do not have what the check needs. Only for the node pools, the
+    /// deadlines and the conditions is the cluster at best `unknown`.
     Absent,
 }
 
@@ -211,6 +221,11 @@ impl Part {
             Self::Machines => ("machines", "machines"),
             Self::Runs => ("runs", "unfinished restores, moves and recoveries"),
             Self::Deadlines => ("deadlines", "whether the unfinished work is overdue"),
+            Self::Conditions => ("conditions", "conditions with the status Unknown"),
+            Self::NewerConditions => ("newer-conditions", "conditions of newer releases"),
+            Self::Karpenter => ("karpenter", "the nodes of Karpenter"),
+            Self::RelatedObjects => ("related-objects", "Routes, components and Events"),
+            Self::Workloads => ("workloads", "the Deployments of the control plane"),
             Self::UserVolumes => ("user-volumes", "new volumes"),
         }
     }

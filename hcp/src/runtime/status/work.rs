@@ -9,6 +9,7 @@ use hcp_core::conditions::names::hosted_cluster_conditions::{
 };
 use hcp_core::conditions::names::node_pool_conditions::{ALL_MACHINES_READY, ALL_NODES_HEALTHY};
 use hcp_core::conditions::{Condition, ConditionStatus, find};
+use hcp_core::facts::{Deviation, DeviationKind, MachineSummary};
 use hcp_core::jiff::Timestamp;
 use hcp_core::kube::{Resource, ResourceExt as _};
 use hcp_core::platform::PlatformType;
@@ -25,13 +26,15 @@ const BARE_METAL_HOST: Duration = Duration::from_secs(60 * 60);
 /// The time for a node that has joined to get ready.
 const NODE: Duration = Duration::from_secs(10 * 60);
 
-/// The reasons that Cluster API and its providers give only for a machine that comes or goes.
-const IN_TRANSIT: &str = "Creating Deleted Deleting Draining InstallationInProgress \
-    InstallationNotStarted InstanceNotReady InstanceProvisionStarted NodeProvisioning NotFound \
-    WaitingForBootstrapData WaitingForClusterInfrastructure WaitingForInfrastructure \
-    WaitingForNodeRef";
-/// The reasons that a broken node has in common with a node that comes or goes.
-const AMBIGUOUS: &str = "NodeConditionsFailed NodeNotFound";
+/// The reasons for which a machine gets no time. Any other reason may be that of a new machine.
+const FAILURES: &str = "InstanceCreateFailed InstanceProvisionFailed InstanceStopped \
+    InstanceTerminated InstallationFailed NodeStartupTimeout UnhealthyNode VMCreateFailed";
+/// The signs of a machine that has had a node. That node may be new, or broken.
+const SIGNS_OF_NODE: [&str; 4] =
+    ["NodeConditionsFailed", "NodeNotFound", "Node condition ", "* Node."];
+
+/// The condition that is `False` while the data get a new encryption key.
+pub(super) const KEY_ROTATION: &str = "EtcdDataEncryptionUpToDate";
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Work {
@@ -56,6 +59,10 @@ pub(super) enum Activity {
     Rollout,
     /// The pods of the control plane are replaced, with the same release.
     Restart,
+    /// The data get a new encryption key, for which the API servers restart several times.
+    KeyRotation,
+    /// Pods wait for a node of the management cluster that is cordoned, and reboots.
+    NodeUpdate,
     /// Machines come or go.
     Scaling,
     /// A node is not ready, and the pool does not show whether that node is new or broken.
@@ -130,39 +137,49 @@ impl Work {
         }
     }
 
-    /// Returns `None` unless each machine that is not ready may only be coming or going.
+    /// Returns the wait for the machines that are not ready, or `None` if one of them has failed.
     pub(super) fn of_machines(pool: &NodePool) -> Option<Self> {
         let unmet = |kind| with_status(pool.conditions(), kind, ConditionStatus::False);
-        let conditions = [ALL_MACHINES_READY, ALL_NODES_HEALTHY].into_iter().filter_map(unmet);
-        let has_only = |lists: &[&str]| {
-            let mut reasons = conditions.clone().flat_map(|it| it.reason().split(','));
-            reasons
-                .all(|reason| lists.iter().flat_map(|list| list.split(' ')).any(|it| it == reason))
+        let conditions: Vec<_> =
+            [ALL_MACHINES_READY, ALL_NODES_HEALTHY].into_iter().filter_map(unmet).collect();
+        let says = |words: &str| {
+            conditions
+                .iter()
+                .any(|own| own.reason().contains(words) || own.message().contains(words))
         };
-        let is_meant_to_be_empty = least_size(pool) == 0 && has_only(&["NotFound"]);
+        let is_empty = ready_nodes(pool) == 0;
+        let lists_machines = conditions.iter().any(|own| MachineSummary::of(own).failing > 0);
+        let is_meant_to_be_empty = pool.least_size() == 0 && is_empty && !lists_machines;
         if is_meant_to_be_empty || pool.spec.platform.kind == PlatformType::None {
             return None;
         }
-        let Some(first) = conditions.clone().map(Condition::since).min() else {
+        let Some(first) = conditions.iter().map(|condition| condition.since()).min() else {
             return Self::of_late_count(pool);
         };
         let first = first?;
-        let since = Some(first).max(left_zero_at(pool)).max(edited_at(pool));
-        let is_metal = pool.spec.platform.kind == PlatformType::Agent;
-        if has_only(&[IN_TRANSIT]) {
-            let limit = machine_limit(pool);
-            // Only the machines tell a host that is being installed from the lack of a free host.
-            let is_doubtful = is_metal
-                && conditions.clone().any(|it| it.reason().contains("WaitingForInfrastructure"));
-            return Some(Self { is_doubtful, ..Self::new(Activity::Scaling, since, Some(limit)) });
-        }
         // The conditions of a Node are `Unknown` after its kubelet has stopped reporting.
-        let is_silent = conditions.clone().any(|it| it.message().contains("Unknown"));
-        (has_only(&[IN_TRANSIT, AMBIGUOUS]) && !is_silent).then_some(Self::new(
-            Activity::AwaitingNode,
-            since,
-            Some(NODE),
-        ))
+        let is_silent = says("NodeConditionsFailed") && says("is Unknown");
+        if is_silent || FAILURES.split(' ').any(says) {
+            return None;
+        }
+        let edited = edited_at(pool);
+        let since = Some(first).max(left_zero_at(pool)).max(edited);
+        // The conditions of an empty pool are older than its first machine.
+        let was_overdue =
+            !is_empty && edited.is_some_and(|time| is_later_than(time, first, machine_limit(pool)));
+        let limit = if was_overdue { NODE } else { machine_limit(pool) };
+        if SIGNS_OF_NODE.into_iter().any(says) {
+            return Some(Self::new(Activity::AwaitingNode, since, Some(NODE)));
+        }
+        // Only the machines tell a host that is being installed from the lack of a free host.
+        let may_lack_host =
+            pool.spec.platform.kind == PlatformType::Agent && says("WaitingForInfrastructure");
+        // Neither an edit nor the autoscaler has asked for a machine, so the pool has lost a node.
+        let has_lost_node = pool.spec.auto_scaling.is_none()
+            && ready_nodes(pool) < pool.least_size()
+            && edited.is_some_and(|time| is_later_than(first, time, NODE));
+        let work = Self::new(Activity::Scaling, since, Some(limit));
+        Some(Self { is_doubtful: may_lack_host || has_lost_node, ..work })
     }
 
     /// The operator reports healthy nodes some seconds before it counts them.
@@ -178,7 +195,7 @@ impl Work {
     /// Returns `Some` if an update in place may take all nodes of a pool out of service at once.
     pub(super) fn of_reboot(pool: &NodePool) -> Option<Self> {
         let update = Strategy::of(pool).ok()?.update;
-        let size = least_size(pool).unsigned_abs();
+        let size = pool.least_size().unsigned_abs();
         let down = with_status(pool.conditions(), ALL_NODES_HEALTHY, ConditionStatus::False)?;
         (matches!(update, Update::InPlace { .. }) && update.resolve(size).1 >= size)
             .then(|| Self::new(Activity::Rollout, down.since(), Some(machine_limit(pool))))
@@ -186,6 +203,20 @@ impl Work {
 
     pub(super) fn of_restart(since: Option<Timestamp>) -> Self {
         Self::new(Activity::Restart, since, Some(RolloutPolicy::default().control_plane))
+    }
+
+    pub(super) fn of_key_rotation(
+        Deviation { condition, kind, .. }: &Deviation<'_>,
+    ) -> Option<Self> {
+        if condition.kind != KEY_ROTATION || *kind != DeviationKind::Progress {
+            return None;
+        }
+        let limit = RolloutPolicy::default().data_plane;
+        Some(Self::new(Activity::KeyRotation, condition.since(), Some(limit)))
+    }
+
+    pub(super) fn of_node_update(since: Option<Timestamp>) -> Self {
+        Self::new(Activity::NodeUpdate, since, Some(RolloutPolicy::default().control_plane))
     }
 
     pub(super) fn of_orphans(pools: &[Arc<NodePool>]) -> Self {
@@ -210,19 +241,25 @@ impl Work {
     }
 
     fn is_older_than(&self, limit: Duration, now: Timestamp) -> bool {
-        self.since.is_some_and(|since| now.checked_sub(limit).is_ok_and(|then| since < then))
+        self.since.is_some_and(|since| is_later_than(now, since, limit))
     }
 
     /// Returns `true` if this work on a cluster is the usual reason for a bad condition.
     pub(super) fn explains(&self, condition: &Condition, now: Timestamp) -> bool {
+        let limit = RolloutPolicy::default().control_plane;
         let is_usual = match self.activity {
+            Activity::KeyRotation => {
+                return lacks_replicas(condition)
+                    && condition.since() >= self.since
+                    && !condition.may_have_lasted(limit, now);
+            }
             Activity::Installation | Activity::Rollout => lacks_replicas(condition),
             Activity::Deletion => !condition.kind.starts_with("Valid"),
             _ => false,
         };
         is_usual
             && self.since.is_some_and(|since| condition.since() >= Some(since))
-            && !self.is_older_than(RolloutPolicy::default().control_plane, now)
+            && !self.is_older_than(limit, now)
     }
 
     pub(super) fn describe(&self, now: Timestamp) -> String {
@@ -234,6 +271,8 @@ impl Work {
             Activity::AwaitingCluster => "the wait for that cluster",
             Activity::Rollout => "the rollout",
             Activity::Restart => "the restart of the control plane",
+            Activity::KeyRotation => "the change of the encryption key",
+            Activity::NodeUpdate => "the update of that node",
             Activity::Scaling => "the start or removal of machines",
             Activity::AwaitingNode => "the wait for a new or broken node",
             Activity::Deletion => "the deletion",
@@ -245,6 +284,11 @@ impl Work {
         let age = span(now.duration_since(since).as_mins().max(0));
         format!("{subject} has taken {age} so far{}", limit.unwrap_or_default())
     }
+}
+
+/// Returns `true` if `time` is more than `limit` after `start`.
+fn is_later_than(time: Timestamp, start: Timestamp, limit: Duration) -> bool {
+    time.checked_sub(limit).is_ok_and(|then| start < then)
 }
 
 /// Returns `true` if the API of a cluster has ever served. The cluster version operator needs that API.
@@ -277,12 +321,8 @@ pub(super) fn ready_nodes(pool: &NodePool) -> i32 {
     pool.status.as_ref().and_then(|status| status.replicas).unwrap_or(0)
 }
 
-fn machine_limit(pool: &NodePool) -> Duration {
+pub(super) fn machine_limit(pool: &NodePool) -> Duration {
     if pool.spec.platform.kind == PlatformType::Agent { BARE_METAL_HOST } else { MACHINE }
-}
-
-fn least_size(pool: &NodePool) -> i32 {
-    pool.spec.auto_scaling.as_ref().map(|bounds| bounds.min).or(pool.spec.replicas).unwrap_or(0)
 }
 
 /// Returns `true` if the operator counts more or fewer nodes than the spec allows.

@@ -1,12 +1,16 @@
-//! [`Operators`]: the facts in the Deployments of a management cluster, live or from files.
+//! [`Operators`]: the facts in the workloads of a management cluster, live or from files.
 
 use std::collections::BTreeMap;
+use std::fmt;
 
 use hcp_core::OPERATOR_NAMESPACE;
+use hcp_core::facts::Replicas;
 use hcp_core::jiff::{SignedDuration, Timestamp};
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
 
-use super::problem::{Problem, ProblemKind, Scope};
+use super::problem::{Fact, Problem, ProblemKind, Scope};
+use super::shortage::Shortage;
 use crate::NextAction;
 use crate::incidents::words::{age, span};
 use crate::incidents::{ObjectName, Reason};
@@ -29,6 +33,8 @@ pub(crate) struct Operators {
     /// The namespaces whose API server does not run.
     pub(crate) stopped_apis: BTreeMap<String, Downtime>,
     loops: Vec<RolloutLoop>,
+    /// The workloads that lack pods, by their namespace.
+    shortages: BTreeMap<String, Vec<Shortage>>,
 }
 
 /// The time without a ready pod.
@@ -36,6 +42,7 @@ pub(crate) struct Operators {
 pub(crate) struct Downtime {
     /// `None` if no condition records the beginning.
     pub(crate) since: Option<Timestamp>,
+    pub(crate) is_scaled_to_zero: bool,
 }
 
 /// A Deployment with far more rollouts than upgrades explain. Its pods are ready all the time.
@@ -47,7 +54,8 @@ pub(crate) struct RolloutLoop {
     last: Timestamp,
 }
 
-/// The few fields of a Deployment that matter here. A whole one needs 100 KiB when parsed.
+/// The few fields of a Deployment or a `StatefulSet` that matter here. A whole one needs 100 KiB
+/// when parsed.
 #[derive(Default, Deserialize)]
 #[serde(default)]
 pub(crate) struct Workload {
@@ -75,6 +83,7 @@ struct Annotations {
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Spec {
+    replicas: Option<u64>,
     template: Template,
 }
 
@@ -84,14 +93,16 @@ struct Template {
     metadata: Metadata,
 }
 
-#[derive(Default, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 struct Status {
-    ready_replicas: i32,
+    observed_generation: Option<i64>,
+    replicas: Option<u64>,
+    ready_replicas: Option<u64>,
     conditions: Vec<Condition>,
 }
 
-#[derive(Default, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 struct Condition {
     #[serde(rename = "type")]
@@ -111,14 +122,31 @@ impl Operators {
         let if_down = |found: &Workload| {
             found.downtime().map(|time| (found.metadata.namespace.clone(), time))
         };
-        Self {
+        let mut found = Self {
             hypershift: downtimes
                 .filter(|all| is_complete || !all.is_empty())
-                .map(|all| Downtime { since: all.iter().filter_map(|time| time.since).max() }),
+                .map(|all| all.into_iter().max_by_key(|time| time.since).unwrap_or_default()),
             unattended: of_control_plane.filter_map(if_down).collect(),
             stopped_apis: api.filter_map(if_down).collect(),
             loops: all.iter().filter_map(RolloutLoop::of).collect(),
+            shortages: BTreeMap::new(),
+        };
+        found.add_shortages("Deployment", all);
+        found
+    }
+
+    pub(crate) fn add_shortages(&mut self, kind: &str, all: &[Workload]) {
+        for workload in all {
+            let Metadata { namespace, name, .. } = &workload.metadata;
+            let object = ObjectName::new(kind, namespace, name);
+            if let Some(shortage) = Shortage::of(object, workload.replicas()) {
+                self.shortages.entry(namespace.clone()).or_default().push(shortage);
+            }
         }
+    }
+
+    pub(crate) fn shortages_in(&self, namespace: &str) -> Vec<Shortage> {
+        self.shortages.get(namespace).cloned().unwrap_or_default()
     }
 
     pub(super) fn loops_in(&self, namespace: &str) -> Vec<RolloutLoop> {
@@ -129,10 +157,24 @@ impl Operators {
     pub(super) fn problem(&self) -> Option<Problem> {
         self.hypershift.map(|downtime| {
             let text = format!(
-                "has no ready pod, so the conditions of all clusters are out of date; repair Deployment {OPERATOR_NAMESPACE}/operator"
+                "{downtime}, so the conditions of all clusters are out of date; repair Deployment {OPERATOR_NAMESPACE}/operator"
             );
             Problem::failure(Scope::HyperShiftOperator, text).since(downtime.since)
         })
+    }
+}
+
+impl Downtime {
+    pub(super) fn problem(self, scope: Scope, text: String) -> Problem {
+        Problem::finding(scope, text)
+            .since(self.since)
+            .with(Fact::ScaledToZero, self.is_scaled_to_zero)
+    }
+}
+
+impl fmt::Display for Downtime {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(if self.is_scaled_to_zero { "is scaled to zero" } else { "has no ready pod" })
     }
 }
 
@@ -172,10 +214,12 @@ impl Workload {
             || self.spec.template.metadata.labels.iter().any(|all| all.contains_key(COMPONENT))
     }
 
+    fn replicas(&self) -> Replicas {
+        Replicas::of(&json!({ "spec": { "replicas": self.spec.replicas }, "status": self.status }))
+    }
+
     fn downtime(&self) -> Option<Downtime> {
-        let mut conditions = self.status.conditions.iter();
-        let unavailable = conditions.find(|it| it.kind == "Available" && it.status == "False");
-        let since = unavailable.and_then(|condition| condition.last_transition_time);
-        (self.status.ready_replicas == 0).then_some(Downtime { since })
+        let Replicas { wanted, ready: 0, lacking_since, .. } = self.replicas() else { return None };
+        Some(Downtime { since: lacking_since, is_scaled_to_zero: wanted == Some(0) })
     }
 }

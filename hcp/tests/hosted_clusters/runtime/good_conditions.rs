@@ -2,6 +2,9 @@
 
 use hcp::etcd::kube::Access;
 use hcp::runtime::{Reason, Runtime, Severity, StatusQuery};
+use hcp_testkit::played::definitions;
+use kube::api::{Api, ApiResource, DynamicObject, GroupVersionKind, PostParams};
+use serde_json::json;
 
 use super::deploy::{deployed, kubectl};
 use super::http::Served;
@@ -51,4 +54,54 @@ async fn a_paused_cluster_without_api_servers_is_critical_and_a_missing_permissi
     let prod = query.read(&deployed(&env, &[]).await).await.unwrap().clusters.remove(0);
     assert_eq!((prod.severity, prod.problems[0].reason), (Severity::Critical, Reason::Unavailable));
     assert!(prod.to_string().contains(r#"cannot get resource "pods/portforward""#), "{prod}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_status_of_one_cluster_has_its_routes_and_all_its_deployments() {
+    // Without a controller manager, the written status of a Deployment stays.
+    let env = hcp_testkit::KubeEnv::builder().start().await.unwrap();
+    let of_routes = json!(definitions().last())
+        .to_string()
+        .replace("cluster.x-k8s.io", "route.openshift.io")
+        .replace("v1beta1", "v1")
+        .replace("MachineSet", "Route")
+        .replace("machineset", "route");
+    env.install_crds(&definitions()).await.unwrap();
+    env.install_crds(&[serde_json::from_str(&of_routes).unwrap()]).await.unwrap();
+    for name in ["clusters", "clusters-prod"] {
+        env.create_namespace(name).await.unwrap();
+    }
+    sample::objects(&env, "prod", |object| {
+        for condition in object["status"]["conditions"].as_array_mut().unwrap() {
+            if condition["type"] == "ClusterVersionSucceeding" {
+                condition["status"] = "False".into();
+            }
+        }
+    })
+    .await;
+    let refusal = json!({ "type": "Admitted", "status": "False", "message": "no wildcard routes" });
+    let route = json!({
+        "apiVersion": "route.openshift.io/v1", "kind": "Route",
+        "metadata": { "namespace": "clusters-prod", "name": "passthrough" },
+        "status": { "ingress": [{ "conditions": [refusal] }] },
+    });
+    let kind = ApiResource::from_gvk(&GroupVersionKind::gvk("route.openshift.io", "v1", "Route"));
+    let routes = Api::<DynamicObject>::namespaced_with(env.client(), "clusters-prod", &kind);
+    routes.create(&PostParams::default(), &serde_json::from_value(route).unwrap()).await.unwrap();
+    kubectl(&env, "-n clusters-prod create deployment capi-provider --image=a");
+    let down = json!({ "type": "Available", "status": "False", "lastTransitionTime": "2026-01-01T00:00:00Z" });
+    let status = json!({ "status": { "observedGeneration": 1, "conditions": [down] } });
+    kubectl(
+        &env,
+        &format!(
+            "-n clusters-prod patch deployment capi-provider --subresource=status -p {status}"
+        ),
+    );
+
+    let mut query = StatusQuery::default();
+    query.name = Some("prod".to_owned());
+    query.etcd = None;
+    let prod = query.read(&deployed(&env, &[]).await).await.unwrap().clusters.remove(0).to_string();
+    assert!(prod.contains("evidence: Route passthrough: Admitted is False: no wildcard"), "{prod}");
+    assert!(prod.contains("0 of 1 pods of Deployment clusters-prod/capi-provider"), "{prod}");
 }

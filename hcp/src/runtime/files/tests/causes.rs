@@ -4,25 +4,29 @@ use super::*;
 use crate::incidents::tests::{looping, waiting};
 use crate::runtime::ProblemStatus;
 
-const INSIDE: &str = "hostedcluster-prod/namespaces/all/core/events.yaml";
+pub(super) const INSIDE: &str = "hostedcluster-prod/namespaces/all/core/events.yaml";
 
-fn problems(change: impl FnOnce(&mut Value), file: &str, objects: &[Value]) -> Vec<ProblemStatus> {
+pub(super) fn problems(
+    change: impl FnOnce(&mut Value),
+    file: &str,
+    objects: &[Value],
+) -> Vec<ProblemStatus> {
     let dump =
         archive("", &[("timestamp", TIMES), (CLUSTER, &prod(change)), (file, &list(objects))]);
     judged(&dump).unwrap().clusters.remove(0).problems
 }
 
-fn only(mut problems: Vec<ProblemStatus>) -> ProblemStatus {
+pub(super) fn only(mut problems: Vec<ProblemStatus>) -> ProblemStatus {
     assert_eq!(problems.len(), 1, "{problems:#?}");
     problems.remove(0)
 }
 
-fn of_kind(kind: &str, mut object: Value) -> Value {
+pub(super) fn of_kind(kind: &str, mut object: Value) -> Value {
     object["kind"] = kind.into();
     object
 }
 
-fn event([kind, namespace, name]: [&str; 3], reason: &str, message: &str) -> Value {
+pub(super) fn event([kind, namespace, name]: [&str; 3], reason: &str, message: &str) -> Value {
     json!({
         "kind": "Event", "metadata": { "namespace": namespace, "name": name }, "type": "Warning",
         "involvedObject": { "kind": kind, "namespace": namespace, "name": name },

@@ -6,7 +6,11 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use crate::incidents::Severity;
 use crate::incidents::words::span;
-use crate::runtime::status::{AcceptedProblem, FleetStatus, ProblemStatus};
+use crate::runtime::status::evidence::SHOWN;
+use crate::runtime::status::{AcceptedProblem, FleetStatus, ProblemEvidence, ProblemStatus};
+
+/// The number of objects that are listed below a message.
+const LISTED: usize = 12;
 
 /// Returns a whole page. `root` and `json` are relative links, so that the page also works below a proxy's path.
 pub(super) fn frame(
@@ -95,11 +99,13 @@ pub(super) fn card(
     now: Timestamp,
 ) -> Markup {
     // A short first line only names the object, and the second line has the cause.
-    let is_short = problem.message.lines().next().is_some_and(|line| line.len() < 120);
+    let is_short = problem.description().lines().next().is_some_and(|line| line.len() < 120);
     let shown = if is_short { 2 } else { 1 };
-    let mut lines = problem.message.splitn(shown + 1, '\n');
+    let mut lines = problem.description().splitn(shown + 1, '\n');
     let evidence: Vec<_> = lines.by_ref().take(shown).collect();
     let rest = lines.next().unwrap_or_default();
+    let reports = &problem.evidence[..problem.evidence.len().min(SHOWN)];
+    let (first_reports, other_reports) = reports.split_at(reports.len().min(1));
     html! {
         article.problem.(tone) {
             div.head {
@@ -112,15 +118,36 @@ pub(super) fn card(
             }
             h3 { (problem.headline) }
             @for line in evidence { p.evidence { (line.trim_start()) } }
+            @for report in first_reports { (quotation(report)) }
             div.head {
                 @if let Some(object) = &problem.object { span.object { (object) } }
                 @else if let Some(pool) = &problem.node_pool { span.object { "NodePool " (pool) } }
                 @if let Some(command) = &problem.command { span.next { span.muted { "Next " } code { (command) } } }
             }
-            @if !rest.is_empty() { details open[subject.0.is_empty()] { summary { "More evidence" } p { (rest) } } }
+            @if !(rest.is_empty() && other_reports.is_empty()) {
+                details open[subject.0.is_empty()] {
+                    summary { "More evidence" }
+                    @if !rest.is_empty() { p { (rest) } }
+                    @for report in other_reports { (quotation(report)) }
+                    @if problem.evidence.len() > SHOWN { p.muted { "The JSON has more messages." } }
+                }
+            }
             (footer)
         }
         "\n"
+    }
+}
+
+/// Shows a message once, with the list of the objects that report it.
+fn quotation(ProblemEvidence { message, objects }: &ProblemEvidence) -> Markup {
+    html! {
+        blockquote {
+            p { (message) }
+            ul {
+                @for object in objects.iter().take(LISTED) { li { (object.kind) " " (object.name) } }
+                @if objects.len() > LISTED { li { "and " (objects.len() - LISTED) " more" } }
+            }
+        }
     }
 }
 
