@@ -3,9 +3,9 @@
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Result, bail, ensure};
-use hcp::core::Printable;
+use anyhow::{Result, anyhow, bail, ensure};
 use hcp::core::jiff::Timestamp;
+use hcp::core::{Printable, unchecked_control_plane_namespace};
 use hcp::runtime::{ClusterObservation, DumpFiles, FleetStatus, Part, Severity, StatusQuery};
 use kube::ResourceExt as _;
 
@@ -77,7 +77,8 @@ impl Status {
             Err(error) => note(format!("warning: backups are left out: {error:#}")),
         }
         query.store_config = self.store.config().ok();
-        let fleet = query.read(&kube.connect().await?.client).await?;
+        let management = kube.connect().await.map_err(without_login)?;
+        let fleet = query.read(&management.client).await?;
         ensure!(!query.has_missed(&fleet), NO_MATCH);
         match (&query.name, fleet.clusters.as_slice()) {
             (Some(_), [one]) => {
@@ -97,6 +98,16 @@ impl Status {
             _ => exit(&fleet),
         })
     }
+}
+
+/// Replaces the error of the Kubernetes client, which lists each place where it has looked.
+fn without_login(error: anyhow::Error) -> anyhow::Error {
+    if matches!(error.downcast_ref(), Some(hcp::LoginError::Missing(_))) {
+        return anyhow!(
+            "there is no usable kubeconfig; log in to the management cluster, or add --kubeconfig FILE; to judge a dump, add -f PATH"
+        );
+    }
+    error
 }
 
 fn worded(status: &impl Display, lists_gaps: bool) -> String {
@@ -121,8 +132,12 @@ fn select(
         }
     }
     if let Some(namespace) = namespace {
-        let is_inside =
-            |seen: &ClusterObservation| seen.cluster.namespace().as_deref() == Some(namespace);
+        // People also give the namespace of the control plane.
+        let is_inside = |seen: &ClusterObservation| {
+            let own = seen.cluster.namespace().unwrap_or_default();
+            own == namespace
+                || unchecked_control_plane_namespace(&own, &seen.cluster.name_any()) == namespace
+        };
         if clusters.iter().any(is_inside) {
             clusters.retain(is_inside);
         } else {

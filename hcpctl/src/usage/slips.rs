@@ -107,6 +107,10 @@ fn of_flag(root: &Command, command: &Command, word: &str) -> Option<String> {
         return Some(format!("  hint: in place of {word}, write {own}"));
     }
     let name = word.strip_prefix("--")?;
+    // `hypershift dump cluster` takes the cluster with `--name`.
+    if name == "name" && command.get_positionals().any(|argument| argument.get_id() == "cluster") {
+        return Some("  hint: in place of --name, write the cluster as NAMESPACE/NAME".to_owned());
+    }
     let is_positional = command.get_positionals().any(|argument| argument.get_id() == name);
     is_positional.then(|| format!("  hint: write the {name} without {word}"))
 }

@@ -44,6 +44,46 @@ fn an_argument_is_a_file_even_if_it_looks_like_a_cluster() {
 }
 
 #[test]
+fn a_fragment_of_the_documentation_is_told_where_it_belongs() {
+    let fragment = "spec: {configuration: {featureGate: {featureSet: TechPreviewNoUpgrade}}}";
+    run(&[("a.yaml", fragment)], &[("check a.yaml", 3, "into its HostedCluster or NodePool")]);
+}
+
+#[test]
+fn the_release_of_a_pool_is_compared_with_its_control_plane() {
+    const SKIP: &str = "hypershift.openshift.io/skip-release-image-validation: 'true'";
+    let digest = format!("@sha256:{}", "ab".repeat(32));
+    for (image, running, annotation, code, expected) in [
+        (":4.17.9", "", "", 0, vec![]),
+        (":4.19.1", "", "", 1, vec!["skew-nodes-ahead"]),
+        (":4.19.1", "", SKIP, 0, vec!["skew-nodes-ahead"]),
+        (":4.17.10", "", "", 0, vec!["skew-patch-ahead"]),
+        (":4.13.1", "", "", 1, vec!["skew-nodes-too-old"]),
+        (":4.16.1", "4.17.9", "", 1, vec!["pool-downgrade"]),
+        (&digest, "", "", 0, vec!["skew-unchecked"]),
+        (&format!(":4.17.9{digest}"), "", "", 0, vec![]),
+    ] {
+        let text = format!(
+            "apiVersion: hypershift.openshift.io/v1beta1
+kind: HostedCluster
+metadata: {{name: prod, namespace: clusters, annotations: {{{annotation}}}}}
+spec: {{release: {{image: 'a.test/ocp:4.17.9'}}, platform: {{type: None}}, pullSecret: {{name: pull}}, services: []}}
+---
+apiVersion: hypershift.openshift.io/v1beta1
+kind: NodePool
+metadata: {{name: workers, namespace: clusters}}
+spec: {{clusterName: prod, release: {{image: 'a.test/ocp{image}'}}, platform: {{type: None}}, management: {{upgradeType: Replace}}}}
+status: {{version: '{running}'}}
+"
+        );
+        let file = tempfile::NamedTempFile::new().unwrap();
+        fs::write(&file, text).unwrap();
+        let results = json(hcpctl("check").arg(file.path()), code);
+        assert_eq!(rules(&results), expected, "{image}");
+    }
+}
+
+#[test]
 fn the_machine_config_of_the_documentation_is_refused() {
     let (out, _) = ends(&mut hcpctl("check examples/data/machine-config.yaml"), 1);
     let expected = [(23, "mode"), (24, "overwrite"), (25, "path")].map(|(line, field)| {

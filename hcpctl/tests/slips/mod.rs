@@ -42,6 +42,8 @@ const SLIPS: &[(&str, i32, &str)] = &[
     ("pause clusters/prod --for 2h", 2, "write --until now+2h"),
     // An argument in the wrong place.
     ("status --cluster clusters/prod", 2, "write the cluster without --cluster"),
+    ("dump cluster --name prod", 2, "write the cluster as NAMESPACE/NAME"),
+    ("upgrade check --to quay.io/ocp:4.18.9-multi", 2, "write VERSION=IMAGE"),
     ("--store . backup list main", 2, "write --store after the name"),
     ("status Cargo.toml", 3, "write -f Cargo.toml"),
     ("status examples/data/fleet", 2, "write -f examples/data/fleet"),
@@ -100,6 +102,22 @@ fn advice_has_no_secret_and_no_misleading_guess() {
         let (_, err) = ends(&mut hcpctl(line), code);
         assert!(!err.contains(unwanted), "{line}\n{err}");
     }
+}
+
+#[test]
+fn the_status_takes_the_namespace_of_a_control_plane() {
+    let (out, err) = ends(&mut hcpctl("status -f examples/data/fleet -n clusters-dev"), 1);
+    assert!(out.contains("clusters/dev") && !out.contains("clusters/shop"), "{out}{err}");
+}
+
+#[test]
+fn the_status_without_a_kubeconfig_suggests_a_login_or_a_dump() {
+    let home = tempfile::tempdir().unwrap();
+    let mut status = hcpctl("status");
+    status.env("HOME", home.path()).env_remove("KUBECONFIG");
+    let (_, err) = ends(&mut status, 3);
+    assert!(err.contains("log in") && err.contains("add -f PATH"), "{err}");
+    assert!(!err.contains("in-cluster"), "{err}");
 }
 
 #[test]
