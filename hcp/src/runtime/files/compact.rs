@@ -1,5 +1,6 @@
 //! Chooses the parts of a dump's objects that are kept in memory.
 
+use hcp_core::CAPI_PAUSED;
 use hcp_core::jiff::Timestamp;
 use serde_json::Value;
 
@@ -31,6 +32,10 @@ pub(super) fn drop_unjudged(object: &mut Value, kind: &str) {
             }
         }
         "Deployment" | "ReplicaSet" | "StatefulSet" | "DaemonSet" | "Job" => {
+            keep("/metadata", &|key| key != "managedFields");
+            keep("/metadata/annotations", &|key| key.ends_with("/revision") || key == CAPI_PAUSED);
+            keep("/spec", &|key| ["replicas", "template"].contains(&key));
+            keep("/spec/template/metadata", &|key| key == "labels");
             keep("/spec/template", &|key| key == "metadata");
         }
         "Event" if is_routine => keep("", &|_| false),

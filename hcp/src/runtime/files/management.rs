@@ -22,7 +22,7 @@ use crate::runtime::status::places::Places;
 use crate::runtime::status::problem::{Problem, Scope};
 use crate::runtime::status::related::{PARTS, RelatedObjects};
 use crate::runtime::status::retries::Retry;
-use crate::runtime::status::workloads::{Downtime, Operators};
+use crate::runtime::status::workloads::{Downtime, Operators, Workload};
 use crate::runtime::status::{
     ClusterObservation, ClusterStatus, FleetObservation, Part, Seen, objects,
 };
@@ -90,8 +90,12 @@ fn surroundings(side: &Side, unreadable: &mut Vec<String>, now: Timestamp) -> Su
     }
     side.values("Node").for_each(|node| nodes.add(&node));
     side.values("Event").for_each(|event| warnings.add(&event));
-    let mut operators = Operators::of(&typed(side.all("Deployment"), unreadable), false);
-    operators.add_shortages("StatefulSet", &typed(side.all("StatefulSet"), unreadable));
+    let [deployments, sets] = ["Deployment", "StatefulSet"].map(|kind| {
+        let all = side.all(kind).flat_map(|workload| typed(std::iter::once(workload), unreadable));
+        all.filter(Workload::is_notable).collect::<Vec<_>>()
+    });
+    let mut operators = Operators::of(&deployments, false);
+    operators.add_shortages("StatefulSet", &sets);
     Surroundings {
         operators,
         pods: Seen::Read(pods),

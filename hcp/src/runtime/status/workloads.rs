@@ -209,6 +209,15 @@ impl RolloutLoop {
 }
 
 impl Workload {
+    /// Returns `false` for a workload that no judgement needs. That is so for nearly all.
+    pub(crate) fn is_notable(&self) -> bool {
+        let replicas = self.replicas();
+        NAMES.contains(&&*self.metadata.name)
+            || replicas.ready == 0
+            || replicas.missing() > Some(0)
+            || RolloutLoop::of(self).is_some()
+    }
+
     fn is_hypershift(&self) -> bool {
         self.metadata.namespace == OPERATOR_NAMESPACE
             || self.spec.template.metadata.labels.iter().any(|all| all.contains_key(COMPONENT))
