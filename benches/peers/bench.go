@@ -35,6 +35,7 @@ var cases = []struct {
 	{"expfmt-proxy", expfmtProxy},
 	{"vm-relabel", vmRelabel},
 	{"vm-full", vmFull},
+	{"vm-sums", vmSums},
 }
 
 // measurement is a line of output. Times are medians of the rounds, in CPU time: on a shared machine, elapsed time

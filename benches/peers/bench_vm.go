@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"time"
 
 	"github.com/VictoriaMetrics/VictoriaMetrics/lib/bytesutil"
 	"github.com/VictoriaMetrics/VictoriaMetrics/lib/prompb"
 	"github.com/VictoriaMetrics/VictoriaMetrics/lib/promrelabel"
 	"github.com/VictoriaMetrics/VictoriaMetrics/lib/protoparser/prometheus"
 	"github.com/VictoriaMetrics/VictoriaMetrics/lib/protoparser/protoparserutil"
+	"github.com/VictoriaMetrics/VictoriaMetrics/lib/streamaggr"
 )
 
 // vmRelabel applies the rules to copies of existing label sets, because VictoriaMetrics changes labels in place.
@@ -42,11 +44,49 @@ func vmFull(load *workload) (pass, error) {
 	if err != nil {
 		return nil, err
 	}
+	var work []prompb.Label
+	return vmBlocks(load.payload, func(rows []prometheus.Row, seen *tally) {
+		for i := range rows {
+			work = appendLabels(work[:0], &rows[i])
+			work = rules.Apply(work, 0)
+			seen.count(len(work) > 0)
+		}
+	}), nil
+}
+
+// vmSums parses the payload like vmFull, and pushes it into stream aggregation. The rules are a configuration of
+// stream aggregation. Aggregated series count as dropped. Writing the totals is not measured.
+func vmSums(load *workload) (pass, error) {
+	aggregators, err := streamaggr.LoadFromData(load.rules, func([]prompb.TimeSeries) {}, nil, "bench")
+	if err != nil {
+		return nil, err
+	}
+	var labels []prompb.Label
+	var samples []prompb.Sample
+	var series []prompb.TimeSeries
+	var matches []uint32
+	return vmBlocks(load.payload, func(rows []prometheus.Row, seen *tally) {
+		labels, samples, series = labels[:0], samples[:0], series[:0]
+		now := time.Now().UnixMilli()
+		for i := range rows {
+			first := len(labels)
+			labels = appendLabels(labels, &rows[i])
+			samples = append(samples, prompb.Sample{Value: rows[i].Value, Timestamp: now})
+			series = append(series, prompb.TimeSeries{Labels: labels[first:], Samples: samples[i:]})
+		}
+		matches = aggregators.Push(series, matches)
+		for _, match := range matches {
+			seen.count(match == 0)
+		}
+	}), nil
+}
+
+// vmBlocks returns a pass that parses the payload in blocks of 64 KiB, and gives the rows of each block to take.
+func vmBlocks(payload []byte, take func([]prometheus.Row, *tally)) pass {
 	var block, tail []byte
 	var rows prometheus.Rows
-	var work []prompb.Label
 	return func() (seen tally, err error) {
-		reader := bytes.NewReader(load.payload)
+		reader := bytes.NewReader(payload)
 		for {
 			block, tail, err = protoparserutil.ReadLinesBlock(reader, block, tail)
 			if errors.Is(err, io.EOF) {
@@ -59,13 +99,9 @@ func vmFull(load *workload) (pass, error) {
 			if err != nil {
 				return seen, err
 			}
-			for i := range rows.Rows {
-				work = appendLabels(work[:0], &rows.Rows[i])
-				work = rules.Apply(work, 0)
-				seen.count(len(work) > 0)
-			}
+			take(rows.Rows, &seen)
 		}
-	}, nil
+	}
 }
 
 func vmSets(load *workload) (sets [][]prompb.Label, err error) {

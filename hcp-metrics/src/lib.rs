@@ -46,6 +46,7 @@
 //! | --- | --- |
 //! | relabel or drop one series, and explain why | [`relabel::Rules::apply`], [`keep`](relabel::Rules::keep), [`explain`](relabel::Rules::explain) |
 //! | filter a payload, whole or in chunks | [`exposition::filter`], [`exposition::Filter`] |
+//! | remove a label, and add up the series | [`exposition::Sums`] |
 //! | filter protobuf, with native histograms | [`exposition::ProtobufFilter`] |
 //! | read the samples of a payload | [`exposition::samples`] |
 //! | find mistakes in rules | [`lint`] |
@@ -74,7 +75,7 @@
 //! | `schemars` | no | `JsonSchema` for [`relabel::Rule`], for your custom resources |
 //! | `usage` | no | the module `usage`, with a parser for PromQL |
 //!
-//! Without `files` and `proxy`, the crate does no I/O and reads no clock. The proxy installs no crypto provider, subscriber or signal handler, and leaves no task
+//! Without `files` and `proxy`, the crate does no I/O. Only the proxy, and a layer with sums, read a clock. The proxy installs no crypto provider, subscriber or signal handler, and leaves no task
 //! running.
 //!
 //! The crates whose types are in signatures are re-exported.

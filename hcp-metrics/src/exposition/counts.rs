@@ -5,6 +5,8 @@ use std::ops::{Add, AddAssign};
 
 use serde::Serialize;
 
+use super::SumWarning;
+
 /// The samples, families, lines and bytes that a [`Filter`](super::Filter) has read and kept. An incomplete line is not counted until
 /// it is complete.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
@@ -34,6 +36,15 @@ pub struct Counts {
     pub collision_names: Vec<String>,
     /// Kept samples whose later duplicates were not found, because the check remembers at most 900,000 series.
     pub collisions_unchecked: u64,
+    /// Samples that [totals](Self::totals) have replaced. They count neither as kept nor as dropped.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub samples_summed: u64,
+    /// The totals that were written. They count as kept samples.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub totals: u64,
+    /// The first 20 problems with the sums.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub sum_warnings: Vec<SumWarning>,
     /// `true` if classic series of a native histogram were written as metrics of their own.
     #[serde(skip)]
     pub(crate) splits_native: bool,
@@ -56,6 +67,12 @@ impl Counts {
         }
     }
 
+    pub(super) fn warn_of_sum(&mut self, warning: SumWarning) {
+        if self.sum_warnings.len() < 20 && !self.sum_warnings.contains(&warning) {
+            self.sum_warnings.push(warning);
+        }
+    }
+
     /// Describes the properties of Prometheus on which the stored histograms depend. A request does not show these properties.
     pub(crate) fn histogram_warnings(&self) -> [Option<&'static str>; 2] {
         [
@@ -69,13 +86,18 @@ impl Counts {
         let Self { collisions, collisions_unchecked, .. } = self;
         if *collisions > 0 {
             Some(format!(
-                "the rules give different series the same labels, in {}; samples that Prometheus discards: {collisions}; keep a label that tells these series apart, or drop the series",
+                "the rules give different series the same labels, in {}; samples that Prometheus discards: {collisions}; keep a label that tells these series apart, drop the series, or sum them if they are counters or histograms",
                 self.collision_names.join(", ").escape_debug()
             ))
         } else {
             (*collisions_unchecked > 0).then(|| format!("samples that were not checked for equal labels, because too many series are kept: {collisions_unchecked}"))
         }
     }
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
+const fn is_zero(count: &u64) -> bool {
+    *count == 0
 }
 
 impl AddAssign<&Self> for Counts {
@@ -97,6 +119,11 @@ impl AddAssign<&Self> for Counts {
         self.splits_native |= other.splits_native;
         self.collisions += other.collisions;
         self.collisions_unchecked += other.collisions_unchecked;
+        self.samples_summed += other.samples_summed;
+        self.totals += other.totals;
+        for warning in &other.sum_warnings {
+            self.warn_of_sum(warning.clone());
+        }
         for name in &other.collision_names {
             self.name_collision(name);
         }
@@ -131,6 +158,12 @@ impl fmt::Display for Counts {
         }
         if self.lines_skipped > 0 {
             writeln!(f, "malformed lines skipped: {}", self.lines_skipped)?;
+        }
+        if self.samples_summed > 0 {
+            writeln!(f, "summed: {} samples into {} totals", self.samples_summed, self.totals)?;
+        }
+        for warning in &self.sum_warnings {
+            writeln!(f, "warning: {warning}; {}", warning.remedy())?;
         }
         for warning in self.histogram_warnings().into_iter().flatten() {
             writeln!(f, "warning: {warning}")?;

@@ -2,6 +2,7 @@
 
 mod run;
 mod siblings;
+mod sums;
 #[cfg(test)]
 mod tests;
 mod totals;
@@ -17,6 +18,7 @@ use super::quick::{Marks, Quick};
 use super::rename::Renamer;
 use super::rewrite::{insertion, rewrite};
 use super::scan::with_level;
+use super::sums::ScrapeTotals;
 use super::{Counts, ErrorKind, ExpositionError, FilterOptions, Format, MetricKind, OnMalformed};
 use crate::label::METRIC_NAME;
 use crate::relabel::Rules;
@@ -42,6 +44,9 @@ pub(crate) struct Engine {
     /// `true` if the line that was skipped last continues after the end of the buffer.
     unfinished: bool,
     pub(super) followers: FollowerLog,
+    pub(super) sums: Option<Box<ScrapeTotals>>,
+    /// `true` if no rule can change the label `le`.
+    keeps_bounds: bool,
     pub(crate) counts: Counts,
 }
 
@@ -49,6 +54,7 @@ impl Engine {
     pub(crate) fn new(rules: Rules, options: FilterOptions) -> Self {
         let counts = Counts { dropped_by_rule: vec![0; rules.rules().len()], ..Counts::default() };
         let renamer = Renamer::new(&rules);
+        let keeps_bounds = rules.steps().iter().all(|step| !step.may_change("le"));
         let decider = Decider::new(rules, &options);
         let quick = Quick::new(decider.target_names().map(str::to_owned));
         Self {
@@ -66,6 +72,8 @@ impl Engine {
             eof: false,
             unfinished: false,
             followers: FollowerLog::default(),
+            sums: None,
+            keeps_bounds,
             counts,
         }
     }
@@ -83,7 +91,11 @@ impl Engine {
         self.marks.back_off(false);
         while start < buffer.len() {
             if let Some(level) = self.level.filter(|_| !self.eof) {
-                start = with_level!(level, simd => self.quick_lines(simd, buffer, start, out));
+                start = if self.is_summing() {
+                    with_level!(level, simd => self.quick_sums(simd, buffer, start))
+                } else {
+                    with_level!(level, simd => self.quick_lines(simd, buffer, start, out))
+                };
             }
             if start == buffer.len() {
                 break;
@@ -147,6 +159,11 @@ impl Engine {
             LineKind::Type(name, kind) => {
                 self.note_type(name.text(buffer).as_bytes(), kind);
                 self.metadata(name.text(buffer).as_bytes(), Some(kind), text, out);
+                if let Some(sums) = &mut self.sums
+                    && sums.wants(self.family.name(), kind)
+                {
+                    sums.begin_family(self.family.name(), kind);
+                }
             }
             LineKind::About(name) => self.metadata(name.text(buffer).as_bytes(), None, text, out),
             LineKind::Comment | LineKind::Blank => self.family.comment(text, out),
@@ -173,9 +190,14 @@ impl Engine {
             let at = self.tokens.series.start;
             return Err(Stop::Malformed { at, seen: at, kind });
         }
+        let at = self.tokens.series.start;
+        let is_kept = matches!(decision, Decision::Keep | Decision::Rewrite);
+        let too_many = |kind| Stop::Malformed { at, seen: at, kind };
+        let is_summed = is_kept && self.sum_sample(buffer, decision).map_err(too_many)?;
         self.counts.samples_in += 1;
         self.family.sample();
         match decision {
+            _ if is_summed => return Ok(()),
             Decision::Keep => {
                 self.family.keep(out);
                 let (added, series) = (self.decider.added(), line.start..self.tokens.series.end);
@@ -243,6 +265,9 @@ impl Engine {
 
     #[inline]
     fn close_family(&mut self, out: &mut Vec<u8>) {
+        if let Some(sums) = &mut self.sums {
+            sums.end_family(&mut self.family, &mut self.counts, out);
+        }
         let childless = if self.family.is_childless() && self.drops_all_names() {
             Childless::Withhold
         } else {
@@ -270,7 +295,8 @@ impl Engine {
         kind: ErrorKind,
         last: bool,
     ) -> Result<usize, ExpositionError> {
-        if self.options.on_malformed == OnMalformed::Fail || kind == ErrorKind::HeldTooLong {
+        let is_fatal = matches!(kind, ErrorKind::HeldTooLong | ErrorKind::TooManySumInputs);
+        if self.options.on_malformed == OnMalformed::Fail || is_fatal {
             return Err(ExpositionError::at(&buffer[start..], at - start, self.line, kind));
         }
         self.counts.lines_skipped += 1;
@@ -286,6 +312,10 @@ impl Engine {
             return Err(ExpositionError { line: self.line, column: 1, kind });
         }
         self.close_family(out);
+        if self.sums.as_mut().is_some_and(|sums| !sums.complete(&mut self.counts)) {
+            let kind = ErrorKind::TooManySumInputs;
+            return Err(ExpositionError { line: self.line, column: 1, kind });
+        }
         Ok(())
     }
 

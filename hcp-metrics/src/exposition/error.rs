@@ -86,6 +86,8 @@ pub enum ErrorKind {
     DuplicateLabel,
     /// A series with more than 1,000 labels, if rules change labels.
     TooManyLabels,
+    /// More input series than [`Sums::with_max_inputs`](super::Sums::with_max_inputs) allows.
+    TooManySumInputs,
 }
 
 impl ErrorKind {
@@ -131,6 +133,7 @@ impl ErrorKind {
             Self::TooManyLabels => {
                 "rules that change labels accept at most 1,000 labels per series"
             }
+            Self::TooManySumInputs => "the sums have more input series than their memory allows",
         }
     }
 
@@ -138,6 +141,7 @@ impl ErrorKind {
     #[must_use]
     pub const fn remedy(self) -> &'static str {
         match self {
+            Self::TooManySumInputs => "sum fewer families, or raise Sums::with_max_inputs",
             Self::MissingEof => "the body was truncated: scrape again",
             Self::LineTooLong | Self::HeldTooLong => {
                 "raise max_line_bytes if such lines are expected"

@@ -59,6 +59,11 @@ impl Family {
         self.open && self.has_metadata && matches!(self.samples, Kept::Childless)
     }
 
+    /// Returns `true` if a sample of the family has been kept.
+    pub(crate) fn keeps_any(&self) -> bool {
+        self.open && self.samples >= Kept::Renamed
+    }
+
     /// Returns the name of the family.
     pub(crate) fn name(&self) -> &[u8] {
         &self.name

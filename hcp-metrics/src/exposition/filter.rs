@@ -6,7 +6,8 @@ mod tests;
 
 use super::collisions::TextCollisions;
 use super::engine::{Engine, as_u64};
-use super::{Counts, ExpositionError, FilterOptions};
+use super::sums::ScrapeTotals;
+use super::{Counts, ExpositionError, FilterOptions, SumScrape, Sums};
 use crate::relabel::Rules;
 
 /// Filters an exposition chunk by chunk.
@@ -24,7 +25,7 @@ use crate::relabel::Rules;
 /// No format allows samples that are separated from the metadata of their family. Such samples are kept or dropped like all others, but
 /// have no metadata if it was withheld. If a rule gives a sample a name of another family, the sample stays in its place. It keeps
 /// its metadata if its family is renamed as a whole, or gets a prefix. If rules make several series equal, all of them are kept, and
-/// counted in [`Counts::collisions`].
+/// counted in [`Counts::collisions`], unless [they are added up](Self::with_memory).
 ///
 /// Prometheus applies a `TYPE` line to all lines up to the next `TYPE` line, even to other families. If all samples of a histogram are
 /// dropped, its `TYPE` line is dropped, too. The `TYPE` line before it then applies to an untyped family that follows. As a result,
@@ -69,6 +70,26 @@ impl Filter {
         let mut engine = Engine::new(rules, options);
         engine.followers.hasher = collisions.as_ref().map(TextCollisions::hasher);
         Self { engine, collisions, carry: Vec::new(), retry_at: 0, skipping: false, failed: None }
+    }
+
+    /// Writes the plain sums of the series that the rules make equal. This suits a saved payload.
+    ///
+    /// Never serve plain sums to Prometheus: they fall when an input vanishes, and the rate then
+    /// jumps. Use [`Self::with_memory`] for scrapes.
+    #[must_use]
+    pub fn with_sums(self, sums: Sums) -> Self {
+        self.with_memory(SumScrape::plain(sums))
+    }
+
+    /// Writes totals that grow as their input series do; see [`SumMemory`](super::SumMemory).
+    /// Call this before the first chunk.
+    ///
+    /// Totals follow at the end of their family. They have the newest exemplar of their inputs, and
+    /// no timestamp. Samples with the suffix `_created` are dropped.
+    #[must_use]
+    pub fn with_memory(mut self, scrape: SumScrape) -> Self {
+        self.engine.sums = Some(Box::new(ScrapeTotals::new(scrape)));
+        self
     }
 
     /// Reads a chunk, and appends the kept part to `out`.

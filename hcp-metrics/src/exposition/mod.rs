@@ -30,6 +30,7 @@ mod rewrite;
 mod samples;
 mod scan;
 mod stream;
+mod sums;
 
 pub use counts::Counts;
 pub(crate) use decide::refusal;
@@ -42,3 +43,4 @@ pub use options::{FilterOptions, OnMalformed, TargetLabels};
 pub use protobuf::{ProtobufError, ProtobufErrorKind, ProtobufFilter};
 pub use samples::{Sample, Samples, samples};
 pub(crate) use stream::{SampleStream, StreamedSample};
+pub use sums::{SumMemory, SumScrape, SumWarning, Sums, SumsError};

@@ -16,6 +16,8 @@ pub(super) enum LayerError {
         "the content encoding `{0}` is neither gzip nor none; compress outside of the filter layer"
     )]
     Encoding(String),
+    #[error("sums need a text format, but the response is protobuf; follow the header Accept")]
+    ProtobufWithSums,
     #[error("the body has failed before its end; see the log of the server")]
     Body(#[source] BoxError),
     #[error("the body is not valid gzip: {0}; check the header Content-Encoding")]

@@ -3,6 +3,7 @@
 use std::error::Error;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Instant;
 
 use bytes::Bytes;
 use http::header::{ACCEPT, ACCEPT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE};
@@ -14,7 +15,7 @@ use super::error::LayerError;
 use super::read::{Kept, read};
 use super::warning::Warning;
 use super::{ActiveRules, BoxError, Settings};
-use crate::exposition::Counts;
+use crate::exposition::{Counts, SumMemory, SumScrape};
 use crate::transfer::accept::{Accept, ContentType, allows_gzip};
 use crate::transfer::any_filter::AnyFilter;
 use crate::transfer::headers::{is_gzip, joined, shown};
@@ -39,6 +40,7 @@ pub(super) struct Exchange {
     rules: Arc<ActiveRules>,
     settings: Arc<Settings>,
     is_head: bool,
+    sums: Option<SumScrape>,
 }
 
 impl Exchange {
@@ -53,7 +55,11 @@ impl Exchange {
         if is_head {
             *request.method_mut() = Method::GET;
         }
-        let accept = Accept::parse(&joined(request.headers(), &ACCEPT));
+        let sums = rules.memory.as_ref().map(|memory| begin_sums(memory, request));
+        let mut accept = Accept::parse(&joined(request.headers(), &ACCEPT));
+        if sums.is_some() {
+            accept = accept.without_protobuf();
+        }
 
         let headers = request.headers_mut();
         let gzip = allows_gzip(&joined(headers, &ACCEPT_ENCODING));
@@ -62,11 +68,11 @@ impl Exchange {
         for name in CONDITIONS {
             headers.remove(name);
         }
-        Self { rules, settings, is_head }
+        Self { rules, settings, is_head, sums }
     }
 
     /// Returns the response with the kept samples, or one that says why there are none.
-    pub(super) async fn finish<B>(self, response: Response<B>) -> Response<Full<Bytes>>
+    pub(super) async fn finish<B>(mut self, response: Response<B>) -> Response<Full<Bytes>>
     where
         B: Body<Data = Bytes>,
         B::Error: Into<BoxError>,
@@ -105,6 +111,7 @@ impl Exchange {
                 tracing::warn!("{warning}");
             }
         }
+        self.rules.sum_warnings.log("", counts);
         if let Some(warning) = counts.collision_warning()
             && !self.rules.has_named_collisions.swap(true, Ordering::Relaxed)
         {
@@ -112,7 +119,7 @@ impl Exchange {
         }
     }
 
-    fn filter_for(&self, headers: &HeaderMap) -> Result<(AnyFilter, Kept), LayerError> {
+    fn filter_for(&mut self, headers: &HeaderMap) -> Result<(AnyFilter, Kept), LayerError> {
         let content = match joined(headers, &CONTENT_TYPE).as_str() {
             "" => ContentType::TEXT,
             text => ContentType::parse(text)
@@ -124,8 +131,14 @@ impl Exchange {
         let mut options = self.settings.options.clone();
         options.max_family_bytes = options.max_family_bytes.min(limit);
         let filter = AnyFilter::new(content.protocol, self.rules.rules.clone(), options);
+        let filter = filter.with_memory(self.sums.take()).ok_or(LayerError::ProtobufWithSums)?;
         Ok((filter, Kept::new(gzip, limit)))
     }
+}
+
+#[expect(clippy::disallowed_methods, reason = "the layer has no runtime that could tell the time")]
+fn begin_sums<B>(memory: &SumMemory, request: &Request<B>) -> SumScrape {
+    memory.begin(request.uri().query().unwrap_or_default(), Instant::now())
 }
 
 fn refusal(error: &LayerError) -> Response<Bytes> {

@@ -23,7 +23,7 @@
 //! Prometheus adds `job`, `instance` and other target labels after this filter. The layer logs a warning if a rule
 //! uses a target label; see [`FilterOptions::with_target_labels`].
 //!
-//! Further warnings appear once: for an empty result, for equal series, and for a histogram that is split or loses its type.
+//! Further warnings appear once: for an empty result, for equal series, for each problem with [sums](FilterLayer::with_sums), and for a histogram that is split or loses its type.
 //!
 //! The layer holds the kept samples of a response in memory, and never copies the whole response.
 //! It needs no particular runtime.
@@ -47,8 +47,9 @@ use tower_service::Service;
 
 use self::exchange::Exchange;
 use self::warning::Warning;
-use crate::exposition::{FilterOptions, Format};
+use crate::exposition::{FilterOptions, Format, SumMemory, Sums};
 use crate::relabel::Rules;
+use crate::transfer::sum_log::SumLog;
 
 type BoxError = Box<dyn std::error::Error + Send + Sync>;
 
@@ -85,6 +86,8 @@ pub struct FilterService<S> {
 #[derive(Debug)]
 struct ActiveRules {
     rules: Rules,
+    memory: Option<SumMemory>,
+    sum_warnings: SumLog,
     /// `true` after a warning about target labels.
     has_warned: AtomicBool,
     has_named_collisions: AtomicBool,
@@ -109,7 +112,8 @@ impl FilterLayer {
             max_kept_bytes: 64 << 20,
             fallback: None,
         };
-        Self { rules: Arc::new(Mutex::new(ActiveRules::new(rules))), settings: Arc::new(settings) }
+        let rules = Arc::new(Mutex::new(ActiveRules::new(rules, None)));
+        Self { rules, settings: Arc::new(settings) }
     }
 
     /// Sets the path to filter, by default `/metrics`. Slashes at its ends do not count.
@@ -143,9 +147,39 @@ impl FilterLayer {
         self
     }
 
+    /// Adds up the series of these families that the rules make equal. By default, nothing is summed.
+    ///
+    /// The totals begin at zero, and grow as their inputs do. All clones of the layer share the
+    /// totals, so use the layer for only one registry. The layer then asks for a text format, which
+    /// has no native histograms.
+    ///
+    /// ```
+    /// use hcp_metrics::exposition::Sums;
+    /// use hcp_metrics::layer::FilterLayer;
+    /// use hcp_metrics::relabel::{Action, Rule, Rules};
+    ///
+    /// let rules = Rules::compile(&[Rule::new(Action::LabelDrop).with_regex("path")])?;
+    /// let layer = FilterLayer::new(rules).with_sums(Sums::of("http_seconds")?);
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    #[must_use]
+    pub fn with_sums(self, sums: Sums) -> Self {
+        let mut active = self.rules.lock().unwrap_or_else(PoisonError::into_inner);
+        *active = ActiveRules::new(active.rules.clone(), Some(SumMemory::new(sums)));
+        drop(active);
+        self
+    }
+
     /// Replaces the rules of all services of this layer. Running scrapes keep the old rules.
+    /// If the rules differ, the totals of [`Self::with_sums`] begin at zero again.
     pub fn set_rules(&self, rules: Rules) {
-        *self.rules.lock().unwrap_or_else(PoisonError::into_inner) = ActiveRules::new(rules);
+        let mut active = self.rules.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut memory = active.memory.clone();
+        if active.rules.rules() != rules.rules() {
+            memory = memory.map(|old| SumMemory::new(old.sums().clone()));
+        }
+        *active = ActiveRules::new(rules, memory);
+        drop(active);
         self.warn_of_target_labels();
     }
 
@@ -173,9 +207,11 @@ impl FilterLayer {
 }
 
 impl ActiveRules {
-    fn new(rules: Rules) -> Arc<Self> {
+    fn new(rules: Rules, memory: Option<SumMemory>) -> Arc<Self> {
         Arc::new(Self {
             rules,
+            memory,
+            sum_warnings: SumLog::default(),
             has_named_collisions: AtomicBool::new(false),
             has_warned_of_histograms: [false; 2].map(AtomicBool::new),
             has_warned: AtomicBool::new(false),

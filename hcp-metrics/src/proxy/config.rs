@@ -12,7 +12,7 @@ use hcp_core::Reloading;
 use http::{HeaderValue, Uri};
 use rustls::pki_types::ServerName;
 
-use crate::exposition::{Format, OnMalformed};
+use crate::exposition::{Format, OnMalformed, SumMemory, Sums};
 use crate::relabel::Rules;
 use crate::{LabelCompat, NameScheme};
 
@@ -47,6 +47,7 @@ pub struct Endpoint {
     pub(super) compression: Option<bool>,
     pub(super) always_scrape_classic_histograms: bool,
     pub(super) parameters: Option<Vec<String>>,
+    pub(super) sums: Option<Sums>,
 }
 
 /// A process that serves metrics.
@@ -60,6 +61,8 @@ pub struct Target {
     pub(super) timeout: Option<Duration>,
     pub(super) authorization: Option<Reloading<HeaderValue, ConfigError>>,
     pub(super) idle: IdleLink,
+    /// The service sets this for the targets of an endpoint with sums.
+    pub(super) sum_memory: Option<SumMemory>,
 }
 
 /// The series that reports failed targets, if a component has several targets. Prometheus' series `up` is 0 only if all of them fail.
@@ -258,6 +261,7 @@ impl Endpoint {
             compression: None,
             always_scrape_classic_histograms: true,
             parameters: None,
+            sums: None,
         }
     }
 
@@ -321,6 +325,17 @@ impl Endpoint {
     #[must_use]
     pub fn with_parameters(mut self, names: impl IntoIterator<Item = impl Into<String>>) -> Self {
         self.parameters = Some(names.into_iter().map(Into::into).collect());
+        self
+    }
+
+    /// Adds up the series of these families that the rules make equal, for each target alone. By
+    /// default, nothing is summed.
+    ///
+    /// The totals begin at zero, and grow as their inputs do. They begin again if the rules, the
+    /// sums or the target change. The proxy then asks for a text format, which has no native histograms.
+    #[must_use]
+    pub fn with_sums(mut self, sums: Sums) -> Self {
+        self.sums = Some(sums);
         self
     }
 
@@ -388,6 +403,7 @@ impl Target {
             timeout: None,
             authorization: None,
             idle: IdleLink::default(),
+            sum_memory: None,
         })
     }
 

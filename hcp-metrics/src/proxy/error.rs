@@ -152,7 +152,7 @@ impl ScrapeError {
 
 impl ScrapeErrorKind {
     /// All kinds.
-    pub(super) const ALL: [Self; 12] = [
+    pub(super) const ALL: [Self; 13] = [
         Self::Connect,
         Self::Tls,
         Self::Timeout,
@@ -165,6 +165,7 @@ impl ScrapeErrorKind {
         Self::Limit(Limit::KeptBytes),
         Self::Limit(Limit::Samples),
         Self::Limit(Limit::LineBytes),
+        Self::Limit(Limit::SumInputs),
     ];
 }
 

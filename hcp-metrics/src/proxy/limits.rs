@@ -50,6 +50,8 @@ pub enum Limit {
     Samples,
     /// [`Limits::line_bytes`]
     LineBytes,
+    /// [`Sums::with_max_inputs`](crate::exposition::Sums::with_max_inputs)
+    SumInputs,
 }
 
 impl Default for Limits {
@@ -77,6 +79,7 @@ impl Limit {
             Self::KeptBytes | Self::Samples => "drop more samples with rules",
             Self::DecompressedBytes => "make the target send less",
             Self::LineBytes => "make the target send shorter lines",
+            Self::SumInputs => "sum fewer families",
         }
     }
 }
@@ -93,6 +96,7 @@ impl fmt::Display for Limit {
             Self::KeptBytes => "kept_bytes",
             Self::Samples => "samples",
             Self::LineBytes => "line_bytes",
+            Self::SumInputs => "sum_inputs",
         })
     }
 }

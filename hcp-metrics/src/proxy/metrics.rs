@@ -1,6 +1,7 @@
 //! The metrics of the proxy itself.
 
 use std::fmt;
+use std::sync::Arc;
 use std::time::Duration;
 
 use prometheus_client::encoding::EncodeLabelSet;
@@ -11,6 +12,7 @@ use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
 
 use crate::exposition::Counts;
+use crate::transfer::sum_log::SumLog;
 
 use super::error::{ScrapeError, ScrapeErrorKind};
 
@@ -24,7 +26,7 @@ use super::error::{ScrapeError, ScrapeErrorKind};
 /// | `scrape_duration_seconds` | `component` |
 /// | `scrapes_in_flight` | – |
 /// | `received_bytes_total` (after decompression), `sent_bytes_total` (after compression) | `component` |
-/// | `samples_total` | `component`, `verdict`: `kept`, `dropped` |
+/// | `samples_total` | `component`, `verdict`: `kept`, `dropped`, `summed` |
 /// | `malformed_lines_total` (skipped lines), `collisions_total` (see [`Counts::collisions`]) | `component` |
 /// | `type_conflicts_total`, `duplicate_series_total` (see [Several targets](super#several-targets)) | `component` |
 /// | `protobuf_fallbacks_total` (see [Formats](super#formats)) | `component` |
@@ -45,6 +47,7 @@ pub struct ProxyMetrics {
     unchecked: Family<ComponentLabels, Counter>,
     /// The scrapes of each component with each warning about histograms. This counter also only limits the log.
     histogram_warnings: Family<(ComponentLabels, &'static str), Counter>,
+    sum_warnings: Arc<SumLog>,
     conflicts: Family<ComponentLabels, Counter>,
     duplicates: Family<ComponentLabels, Counter>,
     fallbacks: Family<ComponentLabels, Counter>,
@@ -111,6 +114,7 @@ impl Default for ProxyMetrics {
             collisions: Family::default(),
             unchecked: Family::default(),
             histogram_warnings: Family::default(),
+            sum_warnings: Arc::default(),
             conflicts: Family::default(),
             duplicates: Family::default(),
             fallbacks: Family::default(),
@@ -197,6 +201,10 @@ impl ProxyMetrics {
             let labels = VerdictLabels { component: component.to_owned(), verdict };
             self.samples.get_or_create(&labels).inc_by(count);
         }
+        if counts.samples_summed > 0 {
+            let labels = VerdictLabels { component: component.to_owned(), verdict: "summed" };
+            self.samples.get_or_create(&labels).inc_by(counts.samples_summed);
+        }
         self.malformed.get_or_create(&of(component)).inc_by(counts.lines_skipped);
         self.received.get_or_create(&of(component)).inc_by(counts.bytes_in);
         // The log has a warning whenever a total has doubled, and not in each scrape.
@@ -209,6 +217,7 @@ impl ProxyMetrics {
                 tracing::warn!(component, "{warning}");
             }
         }
+        self.sum_warnings.log(component, counts);
         let is_due = doubles(&self.collisions, counts.collisions)
             || doubles(&self.unchecked, counts.collisions_unchecked);
         if is_due && let Some(warning) = counts.collision_warning() {

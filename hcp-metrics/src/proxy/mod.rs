@@ -67,6 +67,7 @@ mod pump;
 mod routes;
 mod serve;
 mod service;
+mod sums;
 mod tenants;
 mod tls;
 mod token;

@@ -4,9 +4,10 @@ use bytes::Bytes;
 use futures_util::FutureExt as _;
 use http::HeaderMap;
 use http::header::CONTENT_TYPE;
+use tokio::time::Instant;
 
 use crate::exposition::{
-    Counts, ErrorKind, ExpositionError, FilterOptions, ProtobufError, ProtobufErrorKind,
+    Counts, ErrorKind, ExpositionError, FilterOptions, ProtobufError, ProtobufErrorKind, Sums,
     TargetLabels,
 };
 use crate::transfer::accept::{Accept, ContentType, Protocol};
@@ -65,6 +66,7 @@ struct Guard {
     samples: u64,
     line_bytes: u64,
     kept_bytes: u64,
+    sum_inputs: u64,
     /// The number of bytes so far, after decompression.
     received: u64,
     /// `true` if only the end of the connection shows the end of the body.
@@ -85,6 +87,8 @@ impl Pump {
         let deadline = ask.deadline.at_most(target.timeout);
         let gzip = ask.endpoint.compression.unwrap_or_else(|| !ask.dialer.is_local(target.host()));
         let request = upstream::request(target, ask.query, ask.accept, gzip, deadline.left())?;
+        let memory = target.sum_memory.as_ref();
+        let sums = memory.map(|memory| memory.begin(ask.query, Instant::now().into_std()));
         let answer = upstream::get(ask.dialer, target, request, ask.limits.header_bytes);
         let (head, upstream) = deadline.limit(answer).await??.into_parts();
         if head.status != http::StatusCode::OK {
@@ -97,11 +101,13 @@ impl Pump {
             samples: ask.limits.samples,
             line_bytes: ask.limits.line_bytes as u64,
             kept_bytes: ask.share() as u64,
+            sum_inputs: ask.endpoint.sums.as_ref().map_or(0, Sums::max_inputs) as u64,
             received: 0,
             open_ended: upstream.is_open_ended(&head.headers),
             last: b'\n',
         };
-        let filter = Some(filter(ask, target, content));
+        let filter = filter(ask, target, content).with_memory(sums);
+        let filter = Some(filter.ok_or_else(|| ScrapeError::ContentType(content.to_string()))?);
         let counts = Counts::default();
         let arrived = Bytes::new();
         Ok(Self { upstream, arrived, gunzip, filter, guard, deadline, content, counts })
@@ -227,6 +233,9 @@ impl Guard {
             FilterError::Protobuf(ProtobufError {
                 kind: ProtobufErrorKind::FamilyTooLong, ..
             }) => ScrapeError::Limit { limit: Limit::KeptBytes, allowed: self.kept_bytes },
+            FilterError::Text(ExpositionError { kind: ErrorKind::TooManySumInputs, .. }) => {
+                ScrapeError::Limit { limit: Limit::SumInputs, allowed: self.sum_inputs }
+            }
             FilterError::Text(error) => ScrapeError::Malformed(error),
             FilterError::Protobuf(error) => ScrapeError::Protobuf(error),
         }

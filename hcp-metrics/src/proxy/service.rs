@@ -104,8 +104,9 @@ impl ProxyService {
     /// # Errors
     ///
     /// Returns an error if the configuration is invalid.
-    pub fn new(config: ProxyConfig, metrics: ProxyMetrics) -> Result<Self, ConfigError> {
+    pub fn new(mut config: ProxyConfig, metrics: ProxyMetrics) -> Result<Self, ConfigError> {
         config.check()?;
+        config.take_sum_memories(&ProxyConfig::default());
         let (config, scrapes) = (Mutex::new(Arc::new(config)), Arc::default());
         Ok(Self {
             shared: Arc::new(Shared { config, metrics, scrapes, parameter_warning: Once::new() }),
@@ -163,7 +164,8 @@ impl ProxyService {
         change: impl FnOnce(&ProxyConfig) -> Result<ProxyConfig, ConfigError>,
     ) -> Result<(), ConfigError> {
         let mut config = self.shared.config.lock().unwrap_or_else(PoisonError::into_inner);
-        let new = change(&config)?;
+        let mut new = change(&config)?;
+        new.take_sum_memories(&config);
         for (component, endpoint) in &config.endpoints {
             let left = new.endpoints.get(component).map_or(&[][..], |endpoint| &endpoint.targets);
             for target in &endpoint.targets {
@@ -268,12 +270,13 @@ impl<'a> Scrape<'a> {
             Refusal::new("parameter", StatusCode::BAD_REQUEST, text)
         })?;
         let accept = Accept::parse(&joined(&head.headers, &ACCEPT));
+        let allows_protobuf = endpoint.protobuf && endpoint.sums.is_none();
         let accept_encoding = joined(&head.headers, &ACCEPT_ENCODING);
         Ok(Self {
             component,
             endpoint,
             query,
-            accept: if endpoint.protobuf { accept } else { accept.without_protobuf() },
+            accept: if allows_protobuf { accept } else { accept.without_protobuf() },
             gzip: allows_gzip(&accept_encoding),
             timeout: timeout(&head.headers)?,
             can_abort: head.version >= Version::HTTP_11,

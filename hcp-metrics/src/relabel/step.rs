@@ -167,7 +167,6 @@ impl Step {
     }
 
     /// Returns `true` if the step can set or remove the label.
-    #[cfg(any(feature = "files", feature = "usage"))]
     pub(crate) fn may_change(&self, label: &str) -> bool {
         self.may_set(label) || self.removes(label)
     }

@@ -1,7 +1,7 @@
 //! The filter for the format that a target has chosen.
 
 use crate::exposition::{
-    Counts, ExpositionError, Filter, FilterOptions, ProtobufError, ProtobufFilter,
+    Counts, ExpositionError, Filter, FilterOptions, ProtobufError, ProtobufFilter, SumScrape,
 };
 use crate::relabel::Rules;
 
@@ -26,6 +26,17 @@ impl AnyFilter {
         match protocol.format() {
             Some(format) => Self::Text(Box::new(Filter::new(rules, options.with_format(format)))),
             None => Self::Protobuf(Box::new(ProtobufFilter::new(rules, &options))),
+        }
+    }
+
+    /// Adds up series if `scrape` is given. Returns `None` for protobuf with sums.
+    pub(crate) fn with_memory(self, scrape: Option<SumScrape>) -> Option<Self> {
+        match (self, scrape) {
+            (filter, None) => Some(filter),
+            (Self::Text(filter), Some(scrape)) => {
+                Some(Self::Text(Box::new(filter.with_memory(scrape))))
+            }
+            (Self::Protobuf(_), Some(_)) => None,
         }
     }
 

@@ -8,3 +8,4 @@ pub(crate) mod any_filter;
 pub(crate) mod encoder;
 pub(crate) mod gunzip;
 pub(crate) mod headers;
+pub(crate) mod sum_log;

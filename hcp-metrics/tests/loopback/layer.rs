@@ -9,7 +9,7 @@ use axum::body::Body;
 use axum::routing::{any, get};
 use bytes::Bytes;
 use futures_util::stream;
-use hcp_metrics::exposition::{FilterOptions, Format, TargetLabels};
+use hcp_metrics::exposition::{FilterOptions, Format, Sums, TargetLabels};
 use hcp_metrics::layer::FilterLayer;
 use hcp_metrics::relabel::{Rule, Rules};
 use http::{HeaderMap, Method, Request, Response};
@@ -296,4 +296,30 @@ async fn a_split_native_histogram_is_named_once_unless_only_its_native_form_is_w
         let log = std::fs::read_to_string(log).unwrap();
         assert_eq!(log.matches("always_scrape_classic_histograms").count(), warnings, "{log}");
     }
+}
+
+#[tokio::test]
+async fn totals_outlive_connections_but_not_other_rules() {
+    let no_path = || rules("[{action: labeldrop, regex: path}]");
+    let filter = FilterLayer::new(no_path()).with_sums(Sums::of("c").unwrap());
+    let metrics = get(async |headers: HeaderMap| {
+        assert!(!headers["accept"].to_str().unwrap().contains("protobuf"));
+        let count = headers["count"].to_str().unwrap();
+        format!("# TYPE c counter\nc{{path=\"a\"}} {count}\nc{{path=\"b\"}} {count}\n")
+    });
+    let server =
+        Server::start(Router::new().route("/metrics", metrics).layer(filter.clone())).await;
+    let total = async |path, count| {
+        let answer = server.get(path, &[("accept", PROTOBUF), ("count", count)]).await;
+        answer.text().trim_start_matches("# TYPE c counter\n").to_owned()
+    };
+    assert_eq!(total("/metrics", "100").await, "c 0\n");
+    assert_eq!(total("/metrics?module=a", "900").await, "c 0\n");
+    filter.set_rules(no_path());
+    assert_eq!(total("/metrics", "101").await, "c 2\n");
+    filter.set_rules(rules("[{action: labeldrop, regex: path|id}]"));
+    assert_eq!(total("/metrics", "102").await, "c 0\n");
+
+    let stubborn = Server::of(&filter, 200, &[("content-type", PROTOBUF)], b"\0").await;
+    assert!(stubborn.get("/metrics", &[]).await.text().contains("sums need a text format"));
 }

@@ -13,4 +13,5 @@ mod released;
 mod requests;
 mod secrets;
 mod streaming;
+mod sums;
 mod tls;

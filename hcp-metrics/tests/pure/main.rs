@@ -26,6 +26,7 @@ mod relabel;
 mod renames;
 mod rule_files;
 mod sre_config;
+mod sums;
 #[cfg(feature = "usage")]
 mod usage;
 #[cfg(feature = "usage")]

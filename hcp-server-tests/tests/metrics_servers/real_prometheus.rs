@@ -10,6 +10,7 @@ mod judge;
 mod known_harms;
 mod libraries;
 mod native;
+mod sums;
 
 use std::collections::BTreeSet;
 use std::io::Read as _;

@@ -15,6 +15,7 @@ mod peers;
 mod proxy;
 mod race;
 mod scan;
+mod sums;
 mod system;
 
 use std::alloc::System;
@@ -70,6 +71,9 @@ fn run() -> Result<(), Failure> {
         report.rows.extend(curves::rows()?);
     } else if options.has_library {
         compare::user_rows(&peers, &options.workloads, &mut report, &mut chart)?;
+    }
+    if options.has_sums && options.workloads.is_empty() {
+        report.rows.extend(sums::rows(&peers)?);
     }
     println!("\n{report}");
     let record = report.write()?;

@@ -7,7 +7,7 @@ use hcp_benches::{Workload, read_payload};
 
 use crate::Failure;
 
-const USAGE: &str = "usage: cargo xtask bench relabel -- [--only library|system] \
+const USAGE: &str = "usage: cargo xtask bench relabel -- [--only library|sums|system] \
                      [--payload FILE --rules FILE [--rules FILE]...]";
 
 /// The programs, and the rows to measure.
@@ -15,6 +15,7 @@ pub(crate) struct Options {
     pub(crate) peers: PathBuf,
     pub(crate) prometheus: PathBuf,
     pub(crate) has_library: bool,
+    pub(crate) has_sums: bool,
     pub(crate) has_system: bool,
     /// The user's payload with each list of rules. These replace the usual workloads.
     pub(crate) workloads: Vec<Workload>,
@@ -33,7 +34,9 @@ impl Options {
             match &*flag {
                 "--peers" => peers = Some(PathBuf::from(value)),
                 "--prometheus" => prometheus = Some(PathBuf::from(value)),
-                "--only" if value == "library" || value == "system" => only = Some(value),
+                "--only" if ["library", "sums", "system"].iter().any(|part| value == *part) => {
+                    only = Some(value)
+                }
                 "--payload" => payload = Some(PathBuf::from(value)),
                 "--rules" => rules.push(PathBuf::from(value)),
                 _ => return Err(format!("unexpected {flag} {}; {USAGE}", value.display()).into()),
@@ -53,6 +56,7 @@ impl Options {
             peers,
             prometheus,
             has_library: only.as_ref().is_none_or(|part| part == "library"),
+            has_sums: only.as_ref().is_none_or(|part| part == "sums"),
             has_system: only.as_ref().is_none_or(|part| part == "system"),
             workloads,
         })

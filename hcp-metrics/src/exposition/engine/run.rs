@@ -458,6 +458,9 @@ impl Engine {
         }
         let name = &text[line.name.clone()];
         if let Some(kind) = line.kind {
+            if self.sums.as_ref().is_some_and(|sums| sums.wants(name, kind)) {
+                return None;
+            }
             self.note_type(name, kind);
         }
         if !line.is_likely && !self.family.is_about(name) {

@@ -17,24 +17,30 @@ use crate::exposition::scan::{copy, is_same};
 #[derive(Clone, Copy)]
 pub(super) struct Bucket<'t> {
     /// The metric name, with `_bucket`.
-    name: &'t [u8],
-    family: &'t [u8],
+    pub(super) name: &'t [u8],
+    pub(super) family: &'t [u8],
     /// The opening brace, and the labels before `le`.
     labels: &'t [u8],
 }
 
 /// The ends of the parts of a line with a total.
 #[derive(Clone, Copy)]
-struct Total {
-    name: usize,
-    series: usize,
-    end: usize,
+pub(super) struct Total {
+    pub(super) name: usize,
+    pub(super) series: usize,
+    pub(super) end: usize,
 }
 
 impl Bucket<'_> {
     /// Reads the line at `start` if it is the total with this suffix.
     #[inline(always)]
-    fn total<S: Simd>(&self, simd: S, suffix: &[u8], text: &[u8], start: usize) -> Option<Total> {
+    pub(super) fn total<S: Simd>(
+        &self,
+        simd: S,
+        suffix: &[u8],
+        text: &[u8],
+        start: usize,
+    ) -> Option<Total> {
         let (family, rest) = text.get(start..)?.split_at_checked(self.family.len())?;
         let (labels, rest) = rest.strip_prefix(suffix)?.split_at_checked(self.labels.len())?;
         let value = text.len() - rest.strip_prefix(b"} ")?.len();

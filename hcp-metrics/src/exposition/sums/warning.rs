@@ -1,0 +1,68 @@
+//! The cases in which a sum is not what its user expects.
+
+use hcp_core::Printable;
+use serde::Serialize;
+
+/// A problem with [`Sums`](super::Sums). `Display` writes the problem without its [remedy](Self::remedy).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, thiserror::Error)]
+#[serde(rename_all = "kebab-case", tag = "kind")]
+#[non_exhaustive]
+pub enum SumWarning {
+    /// A named family is neither a counter nor a classic histogram. Its series are left alone.
+    #[error("{} is not summed, because its type is {metric_type}", Printable::new(family))]
+    OtherType {
+        /// The name of the family.
+        family: String,
+        /// The type of the family.
+        #[serde(rename = "type")]
+        metric_type: &'static str,
+    },
+    /// A rule gives series of a named family another name. These series are left alone.
+    #[error("series of {} are not summed, because a rule renames them", Printable::new(family))]
+    Renamed {
+        /// The name of the family.
+        family: String,
+    },
+    /// A rule changes or removes `le` of a named histogram. These buckets are left alone.
+    #[error(
+        "buckets of {} are not summed, because a rule changes or removes le",
+        Printable::new(family)
+    )]
+    BoundChanged {
+        /// The name of the family.
+        family: String,
+    },
+    /// The inputs of one histogram have different bounds. Each bucket is still summed.
+    #[error(
+        "the summed series of {} have different buckets, so their quantiles are wrong",
+        Printable::new(family)
+    )]
+    UnequalBuckets {
+        /// The name of the family.
+        family: String,
+    },
+    /// A value is not finite. The value is left out, because the total would never recover.
+    #[error("the sums of {} leave out a value that is NaN or infinite", Printable::new(family))]
+    NotFinite {
+        /// The name of the family.
+        family: String,
+    },
+    /// No counter or histogram of the exposition is named.
+    #[error("nothing is summed, because no counter or histogram has one of the given names")]
+    NoFamily,
+}
+
+impl SumWarning {
+    /// Returns an instruction for the user.
+    #[must_use]
+    pub const fn remedy(&self) -> &'static str {
+        match self {
+            Self::OtherType { .. } => "name only counters and classic histograms for the sums",
+            Self::Renamed { .. } => "rename the series in Prometheus, after the sums",
+            Self::BoundChanged { .. } => "keep the label le",
+            Self::UnequalBuckets { .. } => "keep a label that tells the sets of buckets apart",
+            Self::NotFinite { .. } => "fix the target",
+            Self::NoFamily => "write the name from the TYPE line, without _bucket",
+        }
+    }
+}
