@@ -1,8 +1,13 @@
 //! The job around a list of rules: the stage at which the rules run, and the labels that they see.
 
+mod limits;
+
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::exposition::TargetLabels;
+pub(crate) use self::limits::LimitAmounts;
+pub use self::limits::{ExceededLimit, ScrapeLimit};
+use crate::exposition::{Sums, TargetLabels};
+use crate::relabel::{Rule, Rules};
 
 /// The labels that prometheus-operator and HyperShift set, whatever the target exposes.
 const KUBERNETES_LABELS: [&str; 8] =
@@ -21,7 +26,7 @@ pub(crate) const REPORT_SERIES: [&str; 5] = [
 pub(crate) type Target = BTreeMap<String, String>;
 
 /// The facts that a configuration gives about the series that reach a list of rules.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Job {
     pub(crate) stage: Stage,
     pub(crate) discovery: Discovery,
@@ -36,7 +41,22 @@ pub(crate) struct Job {
     pub(crate) dropped: Option<Vec<(usize, Target)>>,
     /// The labels without `__` that the targets can have before any rule. `None` if these labels are not known.
     pub(crate) initial_labels: Option<BTreeSet<String>>,
+    /// Labels that only some kinds of targets get. They count as open, unless the payload has them.
+    pub(crate) optional: BTreeSet<String>,
+    /// `true` if the files have the whole job, so that nothing else gives its targets labels.
+    pub(crate) is_defined: bool,
+    pub(crate) earlier: EarlierRules,
+    pub(crate) limits: LimitAmounts,
+    pub(crate) sums: Option<Sums>,
+    /// The path of the metrics. It tells the endpoints of a monitor apart.
+    pub(crate) path: String,
+    /// A hash of the settings that find the targets. These settings can have credentials.
+    pub(crate) settings: u64,
 }
+
+/// The lists that have changed the labels before a list sees them.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct EarlierRules(pub(crate) Vec<Rules>);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Stage {
@@ -70,12 +90,20 @@ impl Job {
             honor_labels: false,
             dropped: None,
             initial_labels: None,
+            optional: BTreeSet::new(),
+            is_defined: false,
+            earlier: EarlierRules::default(),
+            limits: LimitAmounts::default(),
+            sums: None,
+            path: String::new(),
+            settings: 0,
         }
     }
 
     /// Gives all targets a label.
     pub(crate) fn set_label(&mut self, name: &str, value: &str) {
         self.open.remove(name);
+        self.optional.remove(name);
         for target in &mut self.targets {
             target.insert(name.to_owned(), value.to_owned());
         }
@@ -85,5 +113,33 @@ impl Job {
     pub(crate) fn labels_of(&self, target: &Target) -> TargetLabels {
         let present = target.iter().filter(|(_, value)| !value.is_empty());
         TargetLabels::new(present).with_honor(self.honor_labels)
+    }
+}
+
+impl EarlierRules {
+    /// Returns the rules on which the value of a label depends.
+    #[cfg(feature = "usage")]
+    pub(crate) fn writers(&self, label: &str) -> Vec<&Rule> {
+        let mut needed = BTreeSet::from([label]);
+        let mut writers = Vec::new();
+        for rules in self.0.iter().rev() {
+            for (step, rule) in rules.steps().iter().zip(rules.rules()).rev() {
+                if needed.iter().any(|label| step.may_change(label)) {
+                    needed.extend(step.inputs());
+                    writers.push(rule);
+                }
+            }
+        }
+        writers
+    }
+
+    fn rules(&self) -> impl Iterator<Item = &Rule> {
+        self.0.iter().flat_map(Rules::rules)
+    }
+}
+
+impl PartialEq for EarlierRules {
+    fn eq(&self, other: &Self) -> bool {
+        self.rules().eq(other.rules())
     }
 }

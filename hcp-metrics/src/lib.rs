@@ -115,6 +115,8 @@ pub mod usage;
 
 pub use cluster::{ClusterError, HostedClusterRef};
 pub use hcp_core;
+#[cfg(any(feature = "files", feature = "usage"))]
+pub use job::{ExceededLimit, ScrapeLimit};
 pub use label::{LabelCompat, Labels, LabelsView, NameScheme};
 #[cfg(feature = "proxy")]
 pub use prometheus_client;

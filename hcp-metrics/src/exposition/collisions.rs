@@ -20,12 +20,23 @@ const MOST_SERIES: usize = 900_000;
 #[derive(Clone, Debug, Default)]
 pub(super) struct LabelHasher(DefaultHashBuilder);
 
-/// The hashes of the kept series.
+/// The hashes of the kept series. `lint` and `breaks` note a `T` about the first series with each
+/// hash, so that they can name the rule which has made two series equal.
 #[derive(Debug)]
-pub(super) struct Collisions {
+pub(crate) struct Collisions<T = ()> {
     hasher: LabelHasher,
-    seen: HashTable<u64>,
+    seen: HashTable<(u64, T)>,
+    most_series: usize,
     keeps_names: bool,
+}
+
+/// The answer of [`Collisions::record`].
+pub(crate) enum Occurrence<'a, T> {
+    First,
+    /// An earlier series has the same labels. This is the note about that series.
+    Repeated(&'a T),
+    /// The series is the first, but the table has no room to remember it.
+    Unchecked,
 }
 
 impl LabelHasher {
@@ -63,32 +74,58 @@ impl LabelHasher {
 impl Collisions {
     /// Returns `None` if the check is off, or if the rules change no label.
     pub(super) fn new(rules: &Rules, options: &FilterOptions) -> Option<Self> {
-        (options.check_collisions && !rules.is_filter()).then(|| Self {
-            hasher: LabelHasher::default(),
-            seen: HashTable::new(),
-            keeps_names: rules.keeps_names(),
-        })
-    }
-
-    /// Returns the hash of a series. It is a sum, because the order of labels has no meaning.
-    pub(super) fn hash<T: AsRef<[u8]>>(&self, labels: impl Iterator<Item = (T, T)>) -> u64 {
-        labels
-            .map(|(name, value)| self.hasher.label(name.as_ref(), value.as_ref()))
-            .fold(0, u64::wrapping_add)
+        let is_needed = options.check_collisions && !rules.is_filter();
+        is_needed.then(|| Self::with_limit(rules, MOST_SERIES))
     }
 
     /// Records a metric with this number of samples, and counts the samples if its hash is known.
     #[inline(always)]
     pub(super) fn add(&mut self, hash: u64, name: &[u8], samples: u64, counts: &mut Counts) {
-        let is_full = self.seen.len() >= MOST_SERIES;
-        match self.seen.entry(hash, |known| *known == hash, |known| *known) {
-            Entry::Occupied(_) => count_collision(name, samples, counts),
-            Entry::Vacant(_) if is_full => counts.collisions_unchecked += samples,
-            Entry::Vacant(place) => drop(place.insert(hash)),
+        match self.record(hash, || ()) {
+            Occurrence::First => {}
+            Occurrence::Repeated(()) => count_collision(name, samples, counts),
+            Occurrence::Unchecked => counts.collisions_unchecked += samples,
+        }
+    }
+}
+
+impl<T> Collisions<T> {
+    pub(crate) fn with_limit(rules: &Rules, most_series: usize) -> Self {
+        Self {
+            hasher: LabelHasher::default(),
+            seen: HashTable::new(),
+            most_series,
+            keeps_names: rules.keeps_names(),
         }
     }
 
-    pub(super) fn end_family(&mut self) {
+    /// Returns the hash of a series. It is a sum, because the order of labels has no meaning.
+    pub(crate) fn hash<L: AsRef<[u8]>>(&self, labels: impl Iterator<Item = (L, L)>) -> u64 {
+        labels
+            .map(|(name, value)| self.hasher.label(name.as_ref(), value.as_ref()))
+            .fold(0, u64::wrapping_add)
+    }
+
+    /// Records a kept series. `note` is called if the series is the first with this hash.
+    #[inline(always)]
+    pub(crate) fn record(&mut self, hash: u64, note: impl FnOnce() -> T) -> Occurrence<'_, T> {
+        let is_full = self.seen.len() >= self.most_series;
+        match self.seen.entry(hash, |known| known.0 == hash, |known| known.0) {
+            Entry::Occupied(known) => Occurrence::Repeated(&known.into_mut().1),
+            Entry::Vacant(_) if is_full => Occurrence::Unchecked,
+            Entry::Vacant(place) => {
+                place.insert((hash, note()));
+                Occurrence::First
+            }
+        }
+    }
+
+    /// Returns the number of series that are remembered.
+    pub(crate) fn remembered(&self) -> usize {
+        self.seen.len()
+    }
+
+    pub(crate) fn end_family(&mut self) {
         // Clearing takes time in proportion to the capacity, so small families share one clearing.
         if self.keeps_names && self.seen.len() > self.seen.capacity() / 16 {
             self.seen.clear();

@@ -32,6 +32,7 @@ mod scan;
 mod stream;
 mod sums;
 
+pub(crate) use collisions::{Collisions, Occurrence};
 pub use counts::Counts;
 pub(crate) use decide::refusal;
 pub use error::{ErrorKind, ExpositionError};

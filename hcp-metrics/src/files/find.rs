@@ -1,17 +1,18 @@
 //! The places in which people keep relabel rules.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use hcp_core::input::{Document, Input, InputRule};
-use hcp_core::{Finding, JsonPath, Severity};
+use hcp_core::{Finding, JsonPath, Printable, Severity};
 
 use super::error::FileError;
-use super::jobs;
 use super::keys::ListKey;
 use super::list::{RuleFiles, RuleList};
 use super::scope::{SECTIONS, Scope};
+use super::secret::{self, SecretValue};
 use super::unsupported::{ALLOY, is_alloy};
+use super::{jobs, limits};
 use crate::job::{Discovery, Job, Stage};
 use crate::lint::Lint;
 use crate::relabel::{FIELDS, Rule, Spelling, key};
@@ -28,8 +29,23 @@ impl RuleFiles {
         Self::find_stages(input, false)
     }
 
+    /// Does the same as [`Self::find`], but also takes jobs that have no rules for samples.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if a text cannot be read, or if there are neither rules nor jobs.
+    pub fn find_jobs(input: &Input) -> Result<Self, FileError> {
+        Self::find_with(
+            input,
+            Finder { targets_suffice: true, jobs_suffice: true, ..Finder::default() },
+        )
+    }
+
     fn find_stages(input: &Input, targets_suffice: bool) -> Result<Self, FileError> {
-        let mut finder = Finder { targets_suffice, ..Finder::default() };
+        Self::find_with(input, Finder { targets_suffice, ..Finder::default() })
+    }
+
+    fn find_with(input: &Input, mut finder: Finder) -> Result<Self, FileError> {
         let mut has_rules = false;
         for file in input.files() {
             if is_alloy(Path::new(file.name())) {
@@ -45,6 +61,7 @@ impl RuleFiles {
                 finder.found.passed_over.push(file.name().to_owned());
             }
         }
+        finder.finish();
         if !has_rules && !finder.found.report.findings.is_empty() {
             return Err(FileError::Unsupported(finder.found.report));
         }
@@ -105,7 +122,14 @@ struct Finder {
     has_found: bool,
     /// `true` if rules for targets count for `has_found`.
     targets_suffice: bool,
+    /// `true` if jobs without any rules count for `has_found`.
+    jobs_suffice: bool,
     names: BTreeMap<String, usize>,
+    /// The endpoints of monitors that have no rules for samples.
+    endpoints: Vec<(String, Job)>,
+    secrets: BTreeSet<String>,
+    /// The names of the Secrets with additional jobs, as Prometheus objects have them.
+    wanted_secrets: Vec<Document>,
 }
 
 impl Finder {
@@ -129,7 +153,8 @@ impl Finder {
             match object.kind() {
                 "ConfigMap" => self.config_map(&object)?,
                 "" if is_sre(&object) => self.sre(&object),
-                "CustomResourceDefinition" | "Secret" => {}
+                "Secret" => self.secret(&object)?,
+                "CustomResourceDefinition" => {}
                 _ => self.configuration(&object)?,
             }
         }
@@ -157,6 +182,77 @@ impl Finder {
             }
         }
         Ok(())
+    }
+
+    fn secret(&mut self, secret: &Document) -> Result<(), FileError> {
+        self.secrets.extend(secret.text_at("metadata.name").map(str::to_owned));
+        for value in secret::values(secret) {
+            match value {
+                SecretValue::Jobs(text) => {
+                    for document in text.documents() {
+                        match document {
+                            Ok(document) if document.text().is_none() => {
+                                self.configuration(&document)?;
+                            }
+                            // The error of the parser could repeat a password.
+                            _ => {
+                                self.unread_secret(Severity::Warning, secret, "a text is not YAML");
+                            }
+                        }
+                    }
+                }
+                SecretValue::Unreadable(value) => {
+                    self.unread_secret(Severity::Notice, &value, "a value cannot be decoded");
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn unread_secret(&mut self, severity: Severity, place: &Document, reason: &str) {
+        let lint = Lint::UnreadSecret { reason: reason.to_owned() };
+        let finding = Finding::new(severity, JsonPath::root(), lint);
+        self.found.report.findings.push(finding.of(place.place().to_string()));
+    }
+
+    /// Adds what depends on all files.
+    fn finish(&mut self) {
+        for (name, job) in std::mem::take(&mut self.endpoints) {
+            let name = self.unique(name);
+            self.found.jobs.insert(name, job);
+        }
+        for wanted in std::mem::take(&mut self.wanted_secrets) {
+            let name = wanted.text().unwrap_or_default();
+            if !self.secrets.contains(name) {
+                let reason = format!("the files lack the Secret {}", Printable::new(name));
+                self.unread_secret(Severity::Notice, &wanted, &reason);
+            }
+        }
+    }
+
+    /// Adds the job or the endpoint that `parent` configures, and its server's external labels.
+    fn job(&mut self, parent: &Document, scope: &Scope) {
+        for labels in ["external_labels", "externalLabels"].map(|key| parent.get(key)) {
+            let names = labels.iter().flat_map(Document::entries).map(|(name, _)| name.to_owned());
+            self.found.external_labels.extend(names);
+        }
+        self.wanted_secrets
+            .extend(parent.get("additionalScrapeConfigs").and_then(|jobs| jobs.get("name")));
+        if let Some(name) = parent.text_at("job_name") {
+            self.found.jobs.insert(name.to_owned(), scope.job(parent, ""));
+        } else if !scope.is_endpoint() {
+            return;
+        } else if parent.get("metricRelabelings").is_none_or(|list| list.is_null()) {
+            self.endpoints.push((scope.name(parent, "metricRelabelings"), scope.job(parent, "")));
+        }
+        self.has_found |= self.jobs_suffice;
+        for value in limits::read(&scope.limit_maps(parent)).1 {
+            let finding = Finding::new(Severity::Notice, JsonPath::root(), Lint::UnreadLimit);
+            let finding = finding.of(value.place().to_string());
+            if !self.found.report.findings.contains(&finding) {
+                self.found.report.findings.push(finding);
+            }
+        }
     }
 
     fn sre(&mut self, document: &Document) {
@@ -194,11 +290,9 @@ impl Finder {
 
     /// Adds the lists at any depth of a value.
     fn search(&mut self, parent: &Document, scope: &Scope) -> Result<(), FileError> {
-        if let Some(name) = parent.text_at("job_name") {
-            self.found.jobs.insert(name.to_owned(), scope.job(parent, ""));
-        }
+        self.job(parent, scope);
         for (index, item) in parent.items().enumerate() {
-            self.search(&item, &Scope { path: scope.path.index(index), ..scope.clone() })?;
+            self.search(&item, &scope.item(index))?;
         }
         for (key, value) in parent.entries().filter(|(_, value)| !value.is_null()) {
             let has_items = value.items().next().is_some();
@@ -251,34 +345,29 @@ impl Finder {
         let path = scope.path.field(key);
         let is_for_targets = meaning.stage == Stage::Targets;
         self.has_found |= !is_for_targets || self.targets_suffice;
-        let is_ignored = match meaning.spelling {
-            Spelling::Prometheus => scope.is_of_operator(),
-            Spelling::Operator => parent.get("job_name").is_some(),
-        };
         let findings = &mut self.found.report.findings;
-        let rules = match scope.rules(&written, meaning.spelling) {
-            _ if is_ignored => {
-                let finding = Finding::new(
-                    Severity::Warning,
-                    path.clone(),
-                    Lint::WrongKey { key: meaning.other },
-                );
-                findings.push(finding.of(written.place().to_string()));
-                Vec::new()
-            }
-            Ok(rules) => rules,
-            Err(error) => {
-                let below = |path: JsonPath| {
-                    let rule = error.rule.iter().fold(path, |path, rule| path.index(*rule));
-                    error.key.iter().fold(rule, |path, key| path.field(key))
-                };
-                let path = below(path);
-                let place = written.place_of(&below(JsonPath::root()));
-                let lint = Lint::Unreadable { message: error.message, remedy: error.remedy };
-                let severity = if is_for_targets { Severity::Warning } else { Severity::Refusal };
-                return findings.push(Finding::new(severity, path, lint).of(place.to_string()));
-            }
-        };
+        let rules =
+            match (scope.right_key(parent, meaning), scope.rules(&written, meaning.spelling)) {
+                (Some(key), _) => {
+                    let finding =
+                        Finding::new(Severity::Warning, path.clone(), Lint::WrongKey { key });
+                    findings.push(finding.of(written.place().to_string()));
+                    Vec::new()
+                }
+                (None, Ok(rules)) => rules,
+                (None, Err(error)) => {
+                    let below = |path: JsonPath| {
+                        let rule = error.rule.iter().fold(path, |path, rule| path.index(*rule));
+                        error.key.iter().fold(rule, |path, key| path.field(key))
+                    };
+                    let path = below(path);
+                    let place = written.place_of(&below(JsonPath::root()));
+                    let lint = Lint::Unreadable { message: error.message, remedy: error.remedy };
+                    let severity =
+                        if is_for_targets { Severity::Warning } else { Severity::Refusal };
+                    return findings.push(Finding::new(severity, path, lint).of(place.to_string()));
+                }
+            };
         let job = match meaning.stage {
             Stage::RemoteWrite { .. } => jobs::remote_write(&scope.server, scope.object.kind()),
             stage => Job { stage, ..scope.job(parent, meaning.endpoint) },
@@ -294,13 +383,15 @@ impl Finder {
     }
 
     fn add(&mut self, mut list: RuleList) {
-        let count = self.names.entry(list.name.clone()).or_default();
-        *count += 1;
-        if *count > 1 {
-            list.name = format!("{}#{count}", list.name);
-        }
+        list.name = self.unique(list.name);
         self.found.lists.push(list);
         self.has_found = true;
+    }
+
+    fn unique(&mut self, name: String) -> String {
+        let count = self.names.entry(name.clone()).or_default();
+        *count += 1;
+        if *count > 1 { format!("{name}#{count}") } else { name }
     }
 }
 

@@ -1,5 +1,7 @@
 //! Reads the labels of a job's targets from its configuration.
 
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+
 use hcp_core::input::Document;
 
 use crate::job::{Discovery, Job, Stage, Target};
@@ -10,6 +12,8 @@ use crate::relabel::{Action, Rule, Rules, Scratch, Verdict};
 pub(super) fn scrape_config(config: &Document, name: &str, relabeling: Option<&Rules>) -> Job {
     let mut job = Job::discovered(Discovery::Other);
     job.honor_labels = is_true(config, "honor_labels");
+    job.is_defined = true;
+    job.settings = settings(&[config]);
     let groups = items(config, "static_configs");
     let is_static = config.entries().all(|(key, _)| !key.ends_with("_sd_configs"));
     let written: Vec<_> =
@@ -52,6 +56,13 @@ pub(super) fn endpoint(config: &Document, object: &Document, relabeling: Option<
     job.honor_labels = is_true(config, "honorLabels") || is_true(config, "honor_labels");
     job.has_unnamed_labels = ["Probe", "ScrapeConfig"].contains(&object.kind());
     let spec = object.get("spec").unwrap_or_else(|| config.clone());
+    job.is_defined = has_pods;
+    job.settings = settings(&[config, &spec]);
+    config.text_at("path").unwrap_or_default().clone_into(&mut job.path);
+    if object.kind() != "PodMonitor" {
+        // prometheus-operator sets this label for endpoints that are nodes.
+        job.optional.insert("node".to_owned());
+    }
     for label in ["targetLabels", "podTargetLabels"].iter().flat_map(|key| items(&spec, key)) {
         job.open.extend(label.text().map(|name| name.replace(['.', '/', '-'], "_")));
     }
@@ -124,6 +135,7 @@ fn relabel(job: &mut Job, relabeling: Option<&Rules>) {
         job.has_unnamed_labels = true;
         return forget(job, "job");
     };
+    job.earlier.0.push(rules.clone());
     for (step, rule) in rules.steps().iter().zip(rules.rules()) {
         let is_constant =
             step.action == Action::Replace && step.sources.is_empty() && step.pattern.is_match("");
@@ -150,7 +162,25 @@ fn relabel(job: &mut Job, relabeling: Option<&Rules>) {
     }
 }
 
+/// Returns a hash of the settings that find the targets, or that choose their response.
+fn settings(maps: &[&Document]) -> u64 {
+    let keys = ["selector", "namespaceSelector", "jobLabel", "path", "metrics_path", "params"];
+    let mut hasher = DefaultHasher::new();
+    for map in maps {
+        let mut entries: Vec<_> = map.entries().collect();
+        entries.retain(|(key, _)| key.ends_with("_sd_configs") || keys.contains(key));
+        entries.sort_by_key(|(key, _)| *key);
+        for (key, value) in entries {
+            let mut json = value.to_json_lossy();
+            json.sort_all_objects();
+            (key, json.to_string()).hash(&mut hasher);
+        }
+    }
+    hasher.finish()
+}
+
 fn forget(job: &mut Job, label: &str) {
+    job.optional.remove(label);
     job.open.insert(label.to_owned());
     for target in &mut job.targets {
         target.remove(label);

@@ -1,6 +1,6 @@
 //! The lists of rules in an input: select, lint and apply them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::{fs, io};
 
@@ -23,8 +23,10 @@ pub struct RuleFiles {
     /// The names of the files that have no list.
     pub passed_over: Vec<String>,
     pub(crate) for_targets: Vec<RuleList>,
-    /// The items of `scrape_configs` by their names, also those without rules.
+    /// The items of `scrape_configs` by their names, and the endpoints of monitors that have no list.
     pub(crate) jobs: BTreeMap<String, Job>,
+    /// The names of the labels that the server adds when series leave it.
+    pub(crate) external_labels: BTreeSet<String>,
     /// The mistakes that were found while reading.
     pub(super) report: Report<Lint>,
 }
@@ -88,6 +90,7 @@ impl RuleFiles {
             report
                 .findings
                 .extend(list.lint(&own)?.into_iter().map(|finding| list.placed(finding)));
+            report.findings.extend(list.lint_job(&own));
         }
         for list in &self.for_targets {
             for mut finding in list.lint(&[])? {
@@ -101,6 +104,15 @@ impl RuleFiles {
 }
 
 impl RuleList {
+    /// Returns `true` for a list that chooses Alertmanagers, and no targets of a scrape.
+    #[cfg(feature = "usage")]
+    pub(crate) fn is_for_alertmanagers(&self) -> bool {
+        self.path
+            .steps()
+            .iter()
+            .any(|step| matches!(step, Step::Field(key) if key == "alertmanagers"))
+    }
+
     /// Returns the place where the list begins.
     #[must_use]
     pub fn place(&self) -> Place {
@@ -117,8 +129,7 @@ impl RuleList {
             .map_err(|cause| FileError::Compile { place: self.place(), cause: Box::new(cause) })
     }
 
-    /// Filters a payload into a file. The file is touched only after the whole payload has proved valid.
-    /// If `options` has no labels of a target, the series get [those that the rules read](Self::target_labels).
+    /// Does the same as [`Self::filter`] into a file. The file is touched only after the whole payload has proved valid.
     ///
     /// # Errors
     ///
@@ -126,7 +137,7 @@ impl RuleList {
     pub fn filter_to_file(
         &self,
         payload: &Payload,
-        mut options: FilterOptions,
+        options: FilterOptions,
         out: impl AsRef<Path>,
     ) -> Result<Counts, FileError> {
         let (out, place) = (out.as_ref(), self.place());
@@ -135,10 +146,8 @@ impl RuleList {
         if out.is_file() && inputs.any(|input| identity(input) == identity(out)) {
             return Err(FileError::SameFile { file });
         }
-        let rules = self.compile()?;
-        options.target_labels.get_or_insert(self.target_labels()?);
-        payload.filter(rules.clone(), options.clone(), io::sink())?;
-        payload.filter(rules, options, fs::File::create(out).map_err(FileError::io(&file))?)
+        self.filter(payload, options.clone(), io::sink())?;
+        self.filter(payload, options, fs::File::create(out).map_err(FileError::io(&file))?)
     }
 
     fn lint(&self, payloads: &[&Payload]) -> Result<Vec<Finding<Lint>>, FileError> {
@@ -163,8 +172,9 @@ impl RuleList {
             findings.extend(lint(&rules).findings);
         }
         for payload in payloads {
-            let mut evidence =
-                Evidence::new(rules.clone(), payload.format()).with_target(self.target_labels()?);
+            let mut evidence = Evidence::new(rules.clone(), payload.format())
+                .with_target(self.target_labels()?)
+                .with_sums(self.job.sums.clone());
             payload.for_each_chunk(|chunk| {
                 evidence.observe(chunk).map_err(|cause| payload.malformed(cause))
             })?;

@@ -14,16 +14,21 @@
 
 mod error;
 mod explain;
+mod families;
+mod filtered;
 mod find;
 mod jobs;
 mod keys;
+mod limits;
 mod list;
 mod payload;
 mod scope;
+mod secret;
 mod target;
 mod unsupported;
 
 pub use error::{FileError, PayloadForm};
 pub use explain::SeriesExplanation;
+pub use families::{FamilySize, LargestFamilies};
 pub use list::{RuleFiles, RuleList};
 pub use payload::Payload;

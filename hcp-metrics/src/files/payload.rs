@@ -92,10 +92,17 @@ impl Payload {
         &self,
         rules: Rules,
         options: FilterOptions,
+        out: impl Write,
+    ) -> Result<Counts, FileError> {
+        self.pass_through(Filter::new(rules, options.with_format(self.format)), out)
+    }
+
+    pub(super) fn pass_through(
+        &self,
+        mut filter: Filter,
         mut out: impl Write,
     ) -> Result<Counts, FileError> {
-        let (mut filter, mut kept) =
-            (Filter::new(rules, options.with_format(self.format)), Vec::new());
+        let mut kept = Vec::new();
         self.for_each_chunk(|chunk| {
             filter.push(chunk, &mut kept).map_err(|cause| self.malformed(cause))?;
             out.write_all(kept.drain(..).as_slice()).map_err(FileError::io("the output"))
@@ -109,7 +116,7 @@ impl Payload {
         if let Source::File(path) = &self.source { Some(path) } else { None }
     }
 
-    pub(super) fn for_each_chunk(
+    pub(crate) fn for_each_chunk(
         &self,
         mut take: impl FnMut(&[u8]) -> Result<(), FileError>,
     ) -> Result<(), FileError> {
@@ -123,7 +130,7 @@ impl Payload {
         }
     }
 
-    pub(super) fn malformed(&self, cause: ExpositionError) -> FileError {
+    pub(crate) fn malformed(&self, cause: ExpositionError) -> FileError {
         let file = self.name.clone();
         match self.suspicion.clone() {
             Some(form) => FileError::Form { file, form },

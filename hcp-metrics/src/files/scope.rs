@@ -1,10 +1,10 @@
 //! The meaning that a list of rules gets from its place in a document.
 
-use hcp_core::JsonPath;
 use hcp_core::input::Document;
+use hcp_core::{JsonPath, Step};
 
-use super::jobs;
 use super::keys::ListKey;
+use super::{jobs, limits};
 use crate::job::{Job, Stage};
 use crate::relabel::{Rule, RuleFileError, Rules, Spelling};
 
@@ -13,6 +13,9 @@ pub(super) const SECTIONS: [&str; 5] =
     ["endpoints", "podMetricsEndpoints", "remoteWrite", "scrape_configs", "remote_write"];
 const KINDS: [&str; 6] =
     ["ServiceMonitor", "PodMonitor", "Probe", "ScrapeConfig", "Prometheus", "PrometheusAgent"];
+/// The endings of the keys for such objects in Helm values, in lower case.
+const OPERATOR_VALUES: [&str; 5] =
+    ["prometheusspec", "servicemonitor", "servicemonitors", "podmonitor", "podmonitors"];
 
 /// The surroundings of a value in a document.
 #[derive(Clone)]
@@ -24,6 +27,10 @@ pub(super) struct Scope {
     /// `true` at the top of a configuration, and in the items of its [`SECTIONS`].
     pub(super) is_standard: bool,
     pub(super) is_collector: bool,
+    /// `true` below a key of Helm values that a chart turns into an object of prometheus-operator.
+    is_for_operator: bool,
+    /// The nearest settings `global`.
+    global: Option<Document>,
 }
 
 impl Scope {
@@ -34,6 +41,8 @@ impl Scope {
             path: JsonPath::root(),
             is_standard: true,
             is_collector: false,
+            is_for_operator: false,
+            global: None,
         }
     }
 
@@ -46,11 +55,55 @@ impl Scope {
             is_standard: self.is_standard
                 && (SECTIONS.contains(&key) || (key == "spec" && self.is_of_operator())),
             is_collector: self.is_collector || key == "receivers",
+            is_for_operator: self.is_for_operator
+                || OPERATOR_VALUES.iter().any(|end| key.to_lowercase().ends_with(end)),
+            global: if key == "scrape_configs" { parent.get("global") } else { None },
         }
     }
 
     pub(super) fn is_of_operator(&self) -> bool {
         KINDS.contains(&self.object.kind())
+    }
+
+    /// Returns the right key if the reader of `parent` ignores this key of a list.
+    pub(super) fn right_key(&self, parent: &Document, key: ListKey<'_>) -> Option<&'static str> {
+        let is_job = parent.get("job_name").is_some();
+        let kind = self.object.kind();
+        let is_victoria = kind.starts_with("VM")
+            && ["Scrape", "ScrapeConfig", "Probe"].iter().any(|end| kind.ends_with(end));
+        match (key.spelling, key.stage) {
+            (_, Stage::Samples) if is_victoria => Some("metricRelabelConfigs"),
+            (_, Stage::Targets) if is_victoria => Some("relabelConfigs"),
+            (Spelling::Prometheus, _) if self.is_of_operator() => Some(key.other),
+            (Spelling::Prometheus, _) if self.is_for_operator && !is_job => Some(key.other),
+            (Spelling::Operator, _) if is_job || self.is_item_of("remote_write") => Some(key.other),
+            _ => None,
+        }
+    }
+
+    /// Returns `true` in an endpoint of a ServiceMonitor or a PodMonitor.
+    pub(super) fn is_endpoint(&self) -> bool {
+        self.is_standard
+            && self.is_of_operator()
+            && (self.is_item_of("endpoints") || self.is_item_of("podMetricsEndpoints"))
+    }
+
+    pub(super) fn item(&self, index: usize) -> Self {
+        Self { path: self.path.index(index), ..self.clone() }
+    }
+
+    fn is_item_of(&self, list: &str) -> bool {
+        matches!(self.path.steps(), [.., Step::Field(key), Step::Index(_)] if key == list)
+    }
+
+    /// Returns the maps that can have the limits of the job in `parent`. The nearest comes first.
+    pub(super) fn limit_maps(&self, parent: &Document) -> Vec<Document> {
+        let mut maps = vec![parent.clone()];
+        if self.is_of_operator() {
+            maps.extend(self.object.get("spec"));
+        }
+        maps.extend(self.global.clone());
+        maps
     }
 
     pub(super) fn name(&self, parent: &Document, key: &str) -> String {
@@ -85,11 +138,18 @@ impl Scope {
             (key.stage == Stage::Targets && key.endpoint == endpoint && !list.is_null())
                 .then(|| self.rules(&list, key.spelling))
         });
+        // Own rules for targets replace those of a Helm chart.
+        let has_own_rules = matches!(&written, Some(Ok(rules)) if !rules.is_empty());
         let rules =
             written.unwrap_or(Ok(Vec::new())).ok().and_then(|rules| Rules::compile(&rules).ok());
-        match parent.text_at("job_name") {
+        let mut job = match parent.text_at("job_name") {
             Some(name) => jobs::scrape_config(parent, name, rules.as_ref()),
             None => jobs::endpoint(parent, &self.object, rules.as_ref()),
-        }
+        };
+        job.is_defined |= self.is_for_operator && has_own_rules;
+        // The Collector adds the attributes of its resources as labels.
+        job.is_defined &= !self.is_collector;
+        job.limits = limits::read(&self.limit_maps(parent)).0;
+        job
     }
 }

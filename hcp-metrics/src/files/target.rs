@@ -39,7 +39,10 @@ impl RuleFiles {
     /// Returns an error if Prometheus refuses a rule.
     pub fn caveats(&self, list: &RuleList) -> Result<Vec<Finding<Lint>>, FileError> {
         let is_caveat = |finding: &&Finding<Lint>| {
-            matches!(finding.rule, Lint::WrongKey { .. } | Lint::UnsupportedForm { .. })
+            matches!(
+                finding.rule,
+                Lint::WrongKey { .. } | Lint::UnsupportedForm { .. } | Lint::UnreadSecret { .. }
+            )
         };
         let unknown = list.unknown_labels(&list.compile()?).into_iter().map(|one| list.placed(one));
         Ok(self.report.findings.iter().filter(is_caveat).cloned().chain(unknown).collect())

@@ -95,6 +95,13 @@ impl Evidence {
         self
     }
 
+    /// Accepts the collisions that these sums resolve.
+    #[cfg(feature = "files")]
+    pub(crate) fn with_sums(mut self, sums: Option<crate::exposition::Sums>) -> Self {
+        self.tally.sums = sums;
+        self
+    }
+
     /// Reads the next chunk of the payload.
     ///
     /// # Errors

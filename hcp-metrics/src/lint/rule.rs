@@ -231,5 +231,45 @@ hcp_core::rules! {
             /// The form.
             form: &'static str,
         } = "unsupported-form", "relabel rules in {form} are not read", "copy the rules into a YAML list, as in metric_relabel_configs";
+        /// The series that the rule makes equal are counters or classic histograms.
+        CanSum {
+            /// The flag that names these families.
+            flag: String,
+        } = "can-sum", "the series that the rule makes equal can be added up", "apply the rules in the proxy, with {flag}";
+        /// A family that is named for sums cannot be summed.
+        CannotSum {
+            /// A description of the problem.
+            message: String,
+            /// An instruction for the user.
+            remedy: &'static str,
+        } = "cannot-sum", "{message}", "{remedy}";
+        /// The sums are not what their user expects, as with unequal buckets.
+        DoubtfulSum {
+            /// A description of the problem.
+            message: String,
+            /// An instruction for the user.
+            remedy: &'static str,
+        } = "doubtful-sum", "{message}", "{remedy}";
+        /// Only the proxy and the layer add up series.
+        SumsNeedProxy = "sums-need-proxy",
+            "Prometheus alone does not add up series, but keeps only the first of equal series",
+            "apply these rules in the proxy or the layer, and not in Prometheus";
+        /// Without a payload, the types of the summed families are not known.
+        SumsUnchecked = "sums-unchecked",
+            "the types and the buckets of the summed families were not checked", "give a payload";
+        /// The payload exceeds a limit of its job, such as `sample_limit`.
+        OverLimit {
+            /// A description of the problem.
+            message: String,
+            /// An instruction for the user.
+            remedy: &'static str,
+        } = "over-limit", "{message}", "{remedy}";
+        /// A limit of a job is not a number.
+        UnreadLimit = "unread-limit", "the limit is not a number, so it is not checked", "render the template first";
+        /// A Secret can have jobs that were not read.
+        UnreadSecret {
+            /// The reason.
+            reason: String,
+        } = "unread-secret", "the jobs in a Secret are not read, because {reason}", "give the Secret, or its jobs, as a file in plain text";
     }
 }

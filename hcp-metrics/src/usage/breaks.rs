@@ -11,6 +11,7 @@ use super::other_targets;
 use super::passed_over::{self, PassedOver};
 use super::query::{NotUnderstood, User};
 use super::undecided::Undecided;
+use crate::job::ExceededLimit;
 use crate::lint::Lint;
 use crate::sets::Component;
 
@@ -44,8 +45,29 @@ pub struct Breaks {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<Finding<Lint>>,
     /// The names of the lists that can drop discovered targets, or targets without a payload. The loss of these targets was not checked.
+    /// With a base, these are the jobs that choose their targets in another way.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub for_targets: Vec<String>,
+    /// The jobs whose payloads exceed a limit.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub failing_jobs: Vec<FailingJob>,
+    /// The names of the jobs that limit their labels or their targets, although these are not all known.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unchecked_limits: Vec<String>,
+    /// The severity of [`Self::for_targets`] and [`Self::unchecked_limits`].
+    #[serde(skip)]
+    pub(super) target_severity: Severity,
+}
+
+/// A job whose every scrape fails, because its payload exceeds a limit.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct FailingJob {
+    /// The name of the job.
+    pub list: String,
+    /// The limit.
+    #[serde(flatten)]
+    pub exceeded: ExceededLimit,
 }
 
 /// A query that needs series which a relabel rule drops or changes.
@@ -64,7 +86,7 @@ pub struct Break {
     /// The name of the list of rules: the key of the component, or the name of another job. In JSON, this is `component`.
     #[serde(rename = "component")]
     pub list: String,
-    /// The index of the relabel rule, counted from 0.
+    /// The index of the relabel rule, counted from 0. It is 0 if the job as a whole does the harm.
     pub rule: usize,
     /// The effect of the relabel rule.
     pub harm: Harm,
@@ -78,27 +100,34 @@ pub struct Break {
 
 impl Breaks {
     /// Returns `true` if the rules are [safe](Self::is_safe) and have no warnings, no query was attributed to another exporter or target,
-    /// and no [list for targets](Self::for_targets) is unchecked.
+    /// and only the usual choice of discovered targets is [unchecked](Self::for_targets).
     #[must_use]
     pub fn is_strictly_safe(&self) -> bool {
-        self.worst().is_none()
+        self.worst() < Some(Severity::Warning)
     }
 
     /// Returns a refusal unless the rules are [safe](Self::is_safe), and a warning unless they are [strictly safe](Self::is_strictly_safe).
+    /// Returns a notice if anything else was not checked.
     #[must_use]
     pub fn worst(&self) -> Option<Severity> {
         if !self.is_safe() {
             return Some(Severity::Refusal);
         }
-        let is_complete =
-            self.foreign.is_empty() && self.other_targets.is_empty() && self.for_targets.is_empty();
-        (!is_complete || !self.warnings.is_empty()).then_some(Severity::Warning)
+        let mut worst = self.warnings.iter().map(|warning| warning.severity).max();
+        if !self.foreign.is_empty() || !self.other_targets.is_empty() {
+            worst = worst.max(Some(Severity::Warning));
+        }
+        if !self.for_targets.is_empty() || !self.unchecked_limits.is_empty() {
+            worst = worst.max(Some(self.target_severity));
+        }
+        worst
     }
 
     /// Returns `true` if all rules and all queries about the payloads' targets were checked, and nothing breaks.
     #[must_use]
     pub const fn is_safe(&self) -> bool {
         self.broken.is_empty()
+            && self.failing_jobs.is_empty()
             && self.undecided.is_empty()
             && self.not_understood.is_empty()
             && self.without_payload.is_empty()
@@ -108,6 +137,7 @@ impl Breaks {
 impl fmt::Display for Breaks {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.warnings.iter().try_for_each(|warning| writeln!(f, "{warning}"))?;
+        self.failing_jobs.iter().try_for_each(|job| writeln!(f, "{job}"))?;
         self.broken.iter().try_for_each(|one| writeln!(f, "{one}"))?;
         self.undecided.iter().try_for_each(|one| writeln!(f, "{one}"))?;
         self.write_gaps(f, usize::MAX)
@@ -122,8 +152,16 @@ impl Breaks {
             let names = self.for_targets.join(", ");
             writeln!(
                 f,
-                "not checked: the loss of the targets that these lists drop: {}; Prometheus shows them under \"Service discovery\"",
+                "not checked: the loss of the targets that these lists drop or no longer discover: {}; Prometheus shows them under \"Service discovery\"",
                 Printable::new(&names)
+            )?;
+        }
+        if !self.unchecked_limits.is_empty() {
+            let names = self.unchecked_limits.join(", ");
+            let names = Printable::new(&names);
+            writeln!(
+                f,
+                "not checked: the limits for the discovered targets and their labels in {names}"
             )?;
         }
         if !self.without_payload.is_empty() {
@@ -152,8 +190,17 @@ impl Breaks {
     }
 }
 
+impl fmt::Display for FailingJob {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}; {}", Printable::new(&self.list), self.exceeded, self.exceeded.remedy())
+    }
+}
+
 impl Break {
     pub(super) fn rule_name(&self) -> String {
+        if !self.harm.has_rule() {
+            return format!("the job {}", Printable::new(&self.list));
+        }
         let stage = if self.harm == Harm::TargetDropped { " for the targets" } else { "" };
         format!("rule {}{stage} of {}", self.rule, Printable::new(&self.list))
     }
@@ -174,6 +221,30 @@ impl fmt::Display for Break {
             }
             Harm::Merged => write!(f, "{selector}, whose series {rule} makes identical")?,
             Harm::TargetDropped => return write!(f, "{selector}, but {rule} drops a whole target"),
+            Harm::OverLimit => return write!(f, "{selector}, but {rule} exceeds a limit"),
+            Harm::TargetRemoved => {
+                return write!(f, "{selector}, but {rule} lacks a target of the base");
+            }
+            Harm::MissingLabel(label) => {
+                let label = Printable::new(label);
+                return write!(
+                    f,
+                    "{selector}, but no series of {rule} can have the label {label}; set the label in the job, or name an external label with --target-label {label}=VALUE"
+                );
+            }
+            Harm::LabelDiffers(label) => {
+                let label = Printable::new(label);
+                return write!(
+                    f,
+                    "{selector}, whose label {label} in {rule} differs from the base"
+                );
+            }
+            Harm::Summed => {
+                return write!(
+                    f,
+                    "{selector}, whose totals in {rule} begin at zero; use sum over rate, irate or increase"
+                );
+            }
             Harm::ScrapeFails => {
                 return write!(
                     f,

@@ -2,21 +2,31 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::breaks::{Break, Breaks};
-use super::effects::{Effect, Trial};
+use hcp_core::Severity;
+
+use super::breaks::{Break, Breaks, FailingJob};
+use super::effects::{Applied, Effect, Trial};
 use super::error::UsageError;
 use super::forecast::Risk;
 use super::graph::Graph;
+use super::harm::Harm;
+use super::other_targets::is_for_other_targets;
 use super::possible::Languages;
 use super::query::{Query, Usage, UserKind};
-use super::scrape::{Scrape, by_job, is_of_prometheus, key};
+use super::scrape::{Scrape, is_of_prometheus, key};
+use super::selector::Selector;
+use super::trials::{JobRules, Setup, Trials};
 use super::undecided::Undecided;
-use crate::job::{Discovery, Job, Stage};
-use crate::relabel::{Rule, Rules};
+use crate::job::{Discovery, Job, ScrapeLimit, Stage};
+use crate::relabel::Rule;
 use crate::sets::{Component, SreConfig};
 
-/// Lists of rules with their jobs, by their names.
-pub(super) type Lists<'a> = BTreeMap<&'a str, (&'a [Rule], Job)>;
+/// A list whose effects count: each list without a base, and otherwise each changed list.
+struct JudgedList<'a> {
+    trial: &'a Trial,
+    base: Option<&'a Trial>,
+    applied: Applied<'a>,
+}
 
 impl Usage {
     /// Finds the queries that need series which the configuration drops or changes, also through recording rules.
@@ -27,101 +37,111 @@ impl Usage {
     /// Returns an error if no payload is usable, or if rules are invalid.
     pub fn breaks(&self, config: &SreConfig, scrapes: &[Scrape]) -> Result<Breaks, UsageError> {
         let list = |component| {
-            (key(component), (config.rules(component), Job::discovered(Discovery::Pods)))
+            let job = Job::discovered(Discovery::Pods);
+            (key(component), JobRules { rules: config.rules(component), job })
         };
-        self.check(config.components().map(list).collect(), &Lists::new(), scrapes)
+        let local = config.components().map(list).collect();
+        self.check(Setup { local, ..Setup::default() }, None, scrapes)
     }
 
-    /// Does the same as [`Self::breaks`] with the lists for samples and those for remote write.
+    /// Does the same as [`Self::breaks`] with any lists. With `base`, finds only what gets worse.
     pub(super) fn check(
         &self,
-        mut lists: Lists<'_>,
-        remotes: &Lists<'_>,
+        setup: Setup<'_>,
+        base: Option<Setup<'_>>,
         scrapes: &[Scrape],
     ) -> Result<Breaks, UsageError> {
-        let mut local = Vec::new();
-        for group in by_job(scrapes)? {
-            let own = lists.remove(group[0].name());
-            let (rules, job) = own.unwrap_or_else(|| (&[], Job::discovered(Discovery::Other)));
-            let payloads = group.iter().map(|scrape| scrape.placed(&job)).collect();
-            let lost = group.iter().flat_map(|scrape| scrape.lost(&job)).collect();
-            local.push(Trial {
-                lost,
-                ..trial(group[0].name(), group[0].component, rules, &job, payloads)?
-            });
-        }
-        let mut remote = Vec::new();
-        for (name, (rules, job)) in remotes {
-            remote.push(trial(name, Component::Other, rules, job, sent(&local, &lists, job))?);
-        }
+        let trials = Trials::new(setup, scrapes)?;
+        let base = base.map(|base| Trials::new(base, scrapes)).transpose()?;
+        let base = base.as_ref();
         let graph = Graph::new(&self.queries);
         let languages = Languages::default();
-        let effects = self.effects(&graph, &local, &remote, &languages);
-        let lost = local.iter().flat_map(|trial| &trial.lost).map(|(_, scrape)| scrape);
-        let placed: Vec<_> = local.iter().flat_map(Trial::scrapes).chain(lost).collect();
+        let lists = judged_lists(&trials, base, &languages);
+        let mut effects: Vec<_> = graph
+            .selectors
+            .iter()
+            .map(|selector| self.effects(selector, &trials, &lists))
+            .collect();
+
+        let placed = trials.placed();
         let mut unseen = BTreeSet::new();
         let mut foreign = BTreeSet::new();
-        for (selector, effects) in graph.selectors.iter().zip(&effects) {
-            let name =
-                selector.name().filter(|name| !is_exposed(&local, name) && !self.records(name));
-            let Some(name) = name else { continue };
-            unseen.insert(name.to_owned());
-            if !effects.iter().any(is_harm)
-                && !is_of_prometheus(name)
-                && !placed.iter().any(|one| one.may_expose(selector, name))
-            {
-                foreign.insert(name.to_owned());
+        let mut other_targets = BTreeSet::new();
+        for (selector, effects) in graph.selectors.iter().zip(&mut effects) {
+            let Some(name) = selector.name() else { continue };
+            let is_at_risk =
+                || base.is_none() || lists.iter().any(|list| list.would_harm(selector));
+            if is_for_other_targets(selector, &placed) && is_at_risk() {
+                other_targets.insert(selector.to_string());
+            }
+            if self.records(name) {
+                continue;
+            }
+            let was_satisfiable = base.is_none_or(|base| base.missing_label(selector).is_none());
+            match trials.missing_label(selector).filter(|_| was_satisfiable) {
+                Some(_) if effects.iter().any(is_harm) => {}
+                Some(missing) if missing.is_proved => {
+                    let harm = Harm::MissingLabel(missing.label.to_owned());
+                    let risk = Risk::Harm { rule: 0, harm, example: None };
+                    *effects = vec![Effect { trial: missing.trial, risk, harmed: 0, selected: 0 }];
+                }
+                Some(_) => drop(other_targets.insert(selector.to_string())),
+                None => {}
+            }
+            if !trials.exposes(name) {
+                unseen.insert(name.to_owned());
+                if !effects.iter().any(is_harm)
+                    && !is_of_prometheus(name)
+                    && !placed.iter().any(|one| one.may_expose(selector, name))
+                    && is_at_risk()
+                {
+                    foreign.insert(name.to_owned());
+                }
             }
         }
-        lists.retain(|name, (rules, _)| {
-            !rules.is_empty()
-                && Component::from_config_key(name).is_none_or(Component::is_configurable)
-        });
+        let without_payload = without_payload(&trials, base);
+        let is_unchanged = base.is_some() && lists.is_empty() && without_payload.is_empty();
+        let unchecked = lists.iter().filter(|list| list.has_unchecked_limits());
         Ok(Breaks {
             queries: self.queries.len(),
             broken: self.broken(&graph, &effects),
             undecided: self.undecided(&graph, &effects),
-            not_understood: self.not_understood(),
-            without_payload: lists.into_keys().map(str::to_owned).collect(),
+            not_understood: if is_unchanged { Vec::new() } else { self.not_understood() },
+            without_payload,
             unseen,
             foreign,
-            other_targets: self.other_targets(&placed),
+            other_targets,
             passed_over: self.passed_over.clone(),
             warnings: Vec::new(),
             for_targets: Vec::new(),
+            failing_jobs: lists.iter().flat_map(JudgedList::failing_jobs).collect(),
+            unchecked_limits: unchecked.map(|list| list.trial.name.clone()).collect(),
+            target_severity: if base.is_some() { Severity::Warning } else { Severity::Notice },
         })
     }
 
-    /// Returns the effects of all lists on each selector of the graph.
+    /// Returns the effects of all lists on a selector.
     fn effects<'a>(
         &self,
-        graph: &Graph<'_>,
-        local: &'a [Trial],
-        remote: &'a [Trial],
-        languages: &'a Languages,
-    ) -> Vec<Vec<Effect<'a>>> {
-        let mut all: Vec<_> = graph.selectors.iter().map(|_| Vec::new()).collect();
-        let other_jobs = Scrape::of_all_jobs();
-        for (index, trial) in local.iter().chain(remote).enumerate() {
-            let applied = trial.apply(languages);
-            for (selector, effects) in graph.selectors.iter().zip(&mut all) {
-                let name = selector.name().unwrap_or_default();
-                let is_exposed = is_exposed(local, name);
-                if index >= local.len() {
-                    let has_it =
-                        |one: &Scrape| one.metrics.contains_key(name) && one.is_meant_by(selector);
-                    let is_elsewhere = self.records(name) || !trial.scrapes().any(has_it);
-                    effects.extend(applied.effects(
-                        selector,
-                        is_exposed,
-                        is_elsewhere.then_some(&other_jobs),
-                    ));
-                } else if is_exposed || !self.records(name) {
-                    effects.extend(applied.effects(selector, is_exposed, None));
-                }
+        selector: &Selector,
+        trials: &Trials<'_>,
+        lists: &[JudgedList<'a>],
+    ) -> Vec<Effect<'a>> {
+        let name = selector.name().unwrap_or_default();
+        let is_exposed = trials.exposes(name);
+        let mut effects = Vec::new();
+        for JudgedList { trial, applied, .. } in lists {
+            if trial.job.stage != Stage::Samples {
+                let has_it =
+                    |one: &Scrape| one.metrics.contains_key(name) && one.is_meant_by(selector);
+                let is_elsewhere = self.records(name) || !trial.scrapes().any(has_it);
+                let others = is_elsewhere.then(Scrape::of_all_jobs);
+                effects.extend(applied.effects(selector, is_exposed, others.as_ref()));
+            } else if is_exposed || !self.records(name) {
+                effects.extend(applied.effects(selector, is_exposed, None));
             }
         }
-        all
+        effects
     }
 
     /// Gives each query its own breaks, and those of the rules that it reads, each by the shortest way.
@@ -183,41 +203,71 @@ impl Usage {
     }
 }
 
-fn trial(
-    name: &str,
-    component: Component,
-    rules: &[Rule],
-    job: &Job,
-    payloads: Vec<Vec<Scrape>>,
-) -> Result<Trial, UsageError> {
-    Ok(Trial {
-        name: name.to_owned(),
-        component,
-        rules: Rules::compile(rules).map_err(|error| UsageError::Rules(component, error))?,
-        payloads,
-        lost: Vec::new(),
-        stage: job.stage,
-    })
+impl JudgedList<'_> {
+    /// Returns `true` if the list would harm the selector, if its targets had the metric.
+    fn would_harm(&self, selector: &Selector) -> bool {
+        let risk = self.applied.risk_elsewhere(&Scrape::of_all_jobs(), selector);
+        matches!(risk, Some(Risk::Harm { harm, .. }) if harm.has_rule())
+    }
+
+    fn failing_jobs(&self) -> impl Iterator<Item = FailingJob> {
+        let exceeded = self.applied.exceeded_limits().into_iter();
+        exceeded.map(|exceeded| FailingJob { list: self.trial.name.clone(), exceeded })
+    }
+
+    fn has_unchecked_limits(&self) -> bool {
+        let Trial { job, rules, .. } = self.trial;
+        let has_same_labels = self.base.is_some_and(|base| {
+            let is_new = |rule: &&Rule| !base.rules.rules().contains(rule);
+            base.job == *job
+                && rules.rules().iter().filter(is_new).all(|rule| rule.action.is_filter())
+        });
+        let is_of_payload = |limit| matches!(limit, &ScrapeLimit::Samples | &ScrapeLimit::BodySize);
+        job.discovery != Discovery::Static
+            && !has_same_labels
+            && !job.limits.0.keys().all(is_of_payload)
+    }
 }
 
-/// Returns the series that reach a remote write. Of a job without a payload, only `up` and its kin are known.
-fn sent(local: &[Trial], without_payload: &Lists<'_>, remote: &Job) -> Vec<Vec<Scrape>> {
-    let send =
-        |targets: &[Scrape], rules| targets.iter().map(|one| one.sent(rules, remote)).collect();
-    let mut payloads = Vec::new();
-    for trial in local {
-        payloads.extend(trial.payloads.iter().map(|targets| send(targets, &trial.rules)));
+fn judged_lists<'a>(
+    trials: &'a Trials<'_>,
+    base: Option<&'a Trials<'_>>,
+    languages: &'a Languages,
+) -> Vec<JudgedList<'a>> {
+    let mut lists = Vec::new();
+    for trial in trials.local.iter().chain(&trials.remote) {
+        let is_local = trial.job.stage == Stage::Samples;
+        let mut old =
+            base.iter().flat_map(|base| if is_local { &base.local } else { &base.remote });
+        let old = old.find(|old| old.name == trial.name);
+        let is_same =
+            old.is_some_and(|old| old.rules.rules() == trial.rules.rules() && old.job == trial.job);
+        // A remote write gets other series if any other list has changed.
+        if !is_same || (!is_local && !lists.is_empty()) {
+            lists.push(JudgedList { trial, base: old, applied: trial.apply(old, languages) });
+        }
     }
-    let no_rules = Rules::compile(&[]);
-    for (name, (_, job)) in without_payload {
-        let targets = Scrape::empty(Component::Other).with_name(name).placed(job);
-        payloads.extend(no_rules.iter().map(|rules| send(&targets, rules)));
-    }
-    payloads
+    lists
 }
 
-fn is_exposed(trials: &[Trial], name: &str) -> bool {
-    trials.iter().flat_map(Trial::scrapes).any(|scrape| scrape.metrics.contains_key(name))
+/// Returns the names of the lists that need a payload, and have none.
+fn without_payload(trials: &Trials<'_>, base: Option<&Trials<'_>>) -> Vec<String> {
+    let mut names = Vec::new();
+    for (name, list) in &trials.without_payload {
+        let needs_payload = match base.and_then(|base| base.without_payload.get(name)) {
+            Some(old) => {
+                // The sums belong to the jobs whose payloads have the families.
+                old.rules != list.rules
+                    || Job { sums: list.job.sums.clone(), ..old.job.clone() } != list.job
+            }
+            None => !list.rules.is_empty(),
+        };
+        if needs_payload && Component::from_config_key(name).is_none_or(Component::is_configurable)
+        {
+            names.push((*name).to_owned());
+        }
+    }
+    names
 }
 
 const fn is_harm(effect: &Effect<'_>) -> bool {
@@ -226,6 +276,6 @@ const fn is_harm(effect: &Effect<'_>) -> bool {
 
 /// Returns `false` if a recording rule reads the series before the list can harm them.
 fn reaches(effect: &Effect<'_>, query: &Query, through: &[String]) -> bool {
-    effect.trial.stage != Stage::RemoteWrite { records: true }
+    effect.trial.job.stage != Stage::RemoteWrite { records: true }
         || (through.is_empty() && query.user.kind != UserKind::RecordingRule)
 }

@@ -100,6 +100,15 @@ impl Usage {
         })
     }
 
+    /// Returns the labels by which [`Self::smallest_set`] can drop series of this metric.
+    #[must_use]
+    pub fn matched_labels(&self, name: &str) -> BTreeSet<&str> {
+        let selectors = self.selectors().filter(|selector| selector.name() == Some(name));
+        let matchers = selectors.flat_map(|selector| &selector.matchers);
+        let tested = matchers.filter(|matcher| !matcher.is_negated && matcher.label != METRIC_NAME);
+        tested.map(|matcher| &*matcher.label).collect()
+    }
+
     fn derive(&self, scrapes: &[&Scrape]) -> Result<ComponentSet, UsageError> {
         // Names with a colon are reserved for recording rules.
         let is_only_recorded = |name: &str| {
@@ -162,7 +171,7 @@ impl ComponentSet {
             *kept += metric
                 .series
                 .iter()
-                .filter(|labels| applier.keep(&LabelsView::from(*labels)))
+                .filter(|labels| applier.keep(&LabelsView::from(labels)))
                 .count();
         }
         for (name, (series, kept)) in families {

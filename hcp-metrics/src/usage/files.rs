@@ -1,16 +1,20 @@
 //! Takes relabel rules and payloads from files.
 
-use hcp_core::Severity;
+use std::collections::BTreeMap;
 
+use hcp_core::{Finding, Severity};
+
+use super::base;
 use super::breaks::Breaks;
-use super::check::Lists;
 use super::error::UsageError;
 use super::query::Usage;
-use super::scrape::{Scrape, key};
+use super::scrape::{Scrape, ScrapeReader};
+use super::trials::{JobRules, Lists, Setup};
 use crate::LabelCompat;
 use crate::exposition::FilterOptions;
 use crate::files::{FileError, Payload, RuleFiles, RuleList};
 use crate::job::{Discovery, Stage};
+use crate::lint::Lint;
 use crate::relabel::Rules;
 use crate::sets::Component;
 
@@ -27,10 +31,11 @@ impl Scrape {
     ) -> Result<Self, UsageError> {
         // The filter explains the usual mistakes in saved payloads.
         let rules = Rules::compile(&[]).map_err(|error| UsageError::Rules(component, error))?;
-        let mut text = Vec::new();
-        payload.filter(rules, FilterOptions::default(), &mut text)?;
-        let malformed = |cause| FileError::Malformed { file: key(component).to_owned(), cause };
-        Ok(Self::parse_with(component, &text, compat).map_err(malformed)?)
+        payload.filter(rules, FilterOptions::default(), std::io::sink())?;
+        let mut reader = ScrapeReader::new(payload.format(), compat);
+        payload
+            .for_each_chunk(|chunk| reader.push(chunk).map_err(|cause| payload.malformed(cause)))?;
+        Ok(reader.finish(component).map_err(|cause| payload.malformed(cause))?)
     }
 }
 
@@ -42,55 +47,140 @@ impl Usage {
     ///
     /// The errors of [`Self::breaks`], and an error if a list is refused.
     pub fn breaks_in(&self, files: &RuleFiles, scrapes: &[Scrape]) -> Result<Breaks, UsageError> {
-        let mut report = files.lint(&[])?;
-        let mut warnings = report.findings.clone();
-        warnings.retain(|finding| finding.severity == Severity::Warning);
-        report.findings.retain(|finding| finding.severity == Severity::Refusal);
-        if !report.findings.is_empty() {
-            return Err(FileError::Refused(report).into());
+        let warnings = warnings(files)?;
+        let mut breaks = Breaks { warnings, ..self.check(setup(files, scrapes), None, scrapes)? };
+        for list in files.for_targets.iter().filter(|list| has_unchecked_losses(list, scrapes)) {
+            breaks.for_targets.push(list.name.clone());
+            if !is_usual_choice(list) {
+                breaks.target_severity = Severity::Warning;
+            }
         }
-        let (local, remote): (Vec<_>, Vec<_>) =
-            files.lists.iter().partition(|list| list.job.stage == Stage::Samples);
-        let remote = remote.iter().map(|list| (&*list.name, (&*list.rules, list.job.clone())));
-        Ok(Breaks {
-            warnings,
-            for_targets: files
-                .for_targets
-                .iter()
-                .filter(|list| has_unchecked_losses(list, scrapes))
-                .map(|list| list.name.clone())
-                .collect(),
-            ..self.check(assign(files, &local, scrapes), &remote.collect(), scrapes)?
-        })
+        Ok(breaks)
     }
+
+    /// Does the same as [`Self::breaks_in`], but finds only what gets worse when `files` replace `base`.
+    /// Losses and warnings that the base has, too, are left out.
+    ///
+    /// # Errors
+    ///
+    /// The errors of [`Self::breaks_in`]. A list of the base that Prometheus refuses counts as empty.
+    pub fn breaks_since(
+        &self,
+        base: &RuleFiles,
+        files: &RuleFiles,
+        scrapes: &[Scrape],
+    ) -> Result<Breaks, UsageError> {
+        let mut warnings = warnings(files)?;
+        for known in base.lint(&[])?.findings {
+            // A finding moves if a line is added above it, so its place does not count.
+            let is_same =
+                |new: &Finding<Lint>| new.rule == known.rule && new.severity == Severity::Warning;
+            let Some(index) = warnings.iter().position(is_same) else { continue };
+            if matches!(known.rule, Lint::UnreadSecret { .. } | Lint::UnsupportedForm { .. }) {
+                // Unread rules can differ from those of the base.
+                warnings[index].severity = Severity::Notice;
+            } else {
+                warnings.remove(index);
+            }
+        }
+        let mut new = setup(files, scrapes);
+        let old = base::align(base, files, &mut new, scrapes);
+        let mut for_targets = base::changed_discoveries(&old, &new);
+        for list in &files.for_targets {
+            if has_unchecked_losses(list, scrapes) && !base::has_same_choice(base, list) {
+                for_targets.push(list.name.clone());
+            }
+        }
+        for_targets.sort_unstable();
+        for_targets.dedup();
+        Ok(Breaks { warnings, for_targets, ..self.check(new, Some(old), scrapes)? })
+    }
+}
+
+/// Returns the warnings about the files, and names the Secrets and the limits that were not read.
+fn warnings(files: &RuleFiles) -> Result<Vec<Finding<Lint>>, UsageError> {
+    let mut report = files.lint(&[])?;
+    if !report.is_allowed() {
+        report.findings.retain(|finding| finding.severity == Severity::Refusal);
+        return Err(FileError::Refused(report).into());
+    }
+    report.findings.retain(|finding| match finding.rule {
+        Lint::UnreadSecret { .. } | Lint::UnreadLimit => true,
+        // The flag `--sum` of `breaks` already says that a proxy applies the rules.
+        Lint::SumsNeedProxy => false,
+        _ => finding.severity == Severity::Warning,
+    });
+    Ok(report.findings)
 }
 
 /// Returns `true` if a list for targets can drop targets that are not known, or that have no payload.
 fn has_unchecked_losses(list: &RuleList, scrapes: &[Scrape]) -> bool {
     match &list.job.dropped {
+        _ if list.is_for_alertmanagers() => false,
         Some(dropped) => !dropped.is_empty() && scrapes.iter().all(|one| one.name() != list.name),
         None => list.rules.iter().any(|rule| rule.action.is_filter()),
     }
 }
 
-/// Returns the lists for samples by the names of their payloads. Jobs without rules get an empty list.
-fn assign<'a>(files: &'a RuleFiles, local: &[&'a RuleList], scrapes: &'a [Scrape]) -> Lists<'a> {
-    let jobs = files.jobs.iter().map(|(name, job)| (&**name, (&[][..], job.clone())));
-    let mut lists: Lists<'_> = jobs.collect();
-    lists.extend(local.iter().map(|list| (&*list.name, (&*list.rules, list.job.clone()))));
-    if let [only] = local
-        && Component::from_config_key(&only.name).is_none()
-    {
-        for scrape in scrapes.iter().filter(|scrape| !files.jobs.contains_key(scrape.name())) {
-            let mut job = only.job.clone();
-            if scrape.component != Component::Other && job.open.contains("pod") {
-                job.discovery = Discovery::Pods;
-            }
-            lists.insert(scrape.name(), (&only.rules, job));
-            if scrapes.iter().all(|scrape| scrape.name() != only.name) {
-                lists.remove(&*only.name);
-            }
+/// Returns `true` if a list chooses among discovered targets only by what the discovery says about them.
+fn is_usual_choice(list: &RuleList) -> bool {
+    let filters = list.rules.iter().filter(|rule| rule.action.is_filter());
+    let mut sources = filters.flat_map(|rule| rule.source_labels.iter().flatten());
+    list.job.dropped.is_none() && sources.all(|label| label.starts_with("__meta_"))
+}
+
+fn setup<'a>(files: &'a RuleFiles, scrapes: &'a [Scrape]) -> Setup<'a> {
+    let named = named_lists(files, true);
+    let mut local = Lists::new();
+    for (name, own) in assign(files, scrapes) {
+        let mut list = named[own].clone();
+        let is_component = |one: &Scrape| one.name() == name && one.component != Component::Other;
+        if name != own && list.job.open.contains("pod") && scrapes.iter().any(is_component) {
+            list.job.discovery = Discovery::Pods;
+        }
+        local.insert(name, list);
+    }
+    let external_labels = files.external_labels.clone();
+    Setup { local, remote: named_lists(files, false), external_labels }
+}
+
+/// Returns the lists for samples, or those for remote write. Jobs without rules get an empty list.
+pub(super) fn named_lists(files: &RuleFiles, for_samples: bool) -> Lists<'_> {
+    let mut lists = Lists::new();
+    if for_samples {
+        for (name, job) in &files.jobs {
+            lists.insert(&**name, JobRules { rules: &[], job: job.clone() });
+        }
+    }
+    for list in &files.lists {
+        if (list.job.stage == Stage::Samples) == for_samples {
+            lists.insert(&*list.name, JobRules { rules: &list.rules, job: list.job.clone() });
         }
     }
     lists
+}
+
+/// Returns the name of the list for the name of each payload. A list without a payload stands for itself.
+pub(super) fn assign<'a>(
+    files: &'a RuleFiles,
+    scrapes: &'a [Scrape],
+) -> BTreeMap<&'a str, &'a str> {
+    let local: Vec<_> =
+        files.lists.iter().filter(|list| list.job.stage == Stage::Samples).collect();
+    let names = files.jobs.keys().chain(local.iter().map(|list| &list.name));
+    let mut assigned: BTreeMap<_, _> = names.map(|name| (&**name, &**name)).collect();
+    let only = match (&*local, assigned.first_key_value()) {
+        ([only], _) => &*only.name,
+        ([], Some((only, _))) if assigned.len() == 1 => *only,
+        _ => return assigned,
+    };
+    if Component::from_config_key(only).is_none() {
+        for scrape in scrapes.iter().filter(|scrape| !files.jobs.contains_key(scrape.name())) {
+            assigned.insert(scrape.name(), only);
+            if scrapes.iter().all(|scrape| scrape.name() != only) {
+                assigned.remove(only);
+            }
+        }
+    }
+    assigned
 }

@@ -6,6 +6,7 @@ use regex_syntax::escape;
 
 use super::harm::{Harm, change};
 use super::possible::{Languages, Origin, Possible};
+use super::rule_change::RuleChange;
 use super::scrape::{Metric, Scrape, first_word};
 use super::selector::Selector;
 use super::trace::{Suspicion, Trace, Tracer};
@@ -20,6 +21,7 @@ pub(super) struct Forecast<'a> {
     rules: &'a Rules,
     tracer: Tracer<'a>,
     languages: &'a Languages,
+    change: Option<RuleChange<'a>>,
 }
 
 /// A rule that is not known to be harmless. Certain harm sorts first.
@@ -31,7 +33,12 @@ pub(super) enum Risk {
 
 impl<'a> Forecast<'a> {
     pub(super) fn new(rules: &'a Rules, languages: &'a Languages) -> Self {
-        Self { rules, tracer: Tracer::new(rules), languages }
+        Self { rules, tracer: Tracer::new(rules), languages, change: None }
+    }
+
+    /// Leaves out the risks that these rules of the base have, too.
+    pub(super) fn since(self, base: &'a Rules) -> Self {
+        Self { change: Some(RuleChange::new(base, self.rules)), ..self }
     }
 
     /// Returns the worst risk to a selector. `is_elsewhere` is `true` if any payload has its name.
@@ -41,7 +48,8 @@ impl<'a> Forecast<'a> {
         selector: &Selector,
         is_elsewhere: bool,
     ) -> Option<Risk> {
-        if self.rules.steps().is_empty() || !scrape.is_meant_by(selector) {
+        let is_idle = self.rules.steps().is_empty() && self.change.is_none();
+        if is_idle || !scrape.is_meant_by(selector) {
             return None;
         }
         let languages = self.languages;
@@ -87,14 +95,16 @@ impl<'a> Forecast<'a> {
         if series.is_empty() {
             return None;
         }
-        let trace = self.tracer.trace(series);
+        let mut trace = self.tracer.trace(series);
+        let lost =
+            self.change.as_ref().and_then(|change| change.keep_new_effects(series, &mut trace));
         let drops = trace.drops.iter().map(|suspicion| self.dropping(series, suspicion));
         let changes = trace.changes.keys().filter_map(|label| self.changing(series, &trace, label));
-        let opaque = trace.opaque.map(|rule| Risk::Doubt { rule, doubt: Doubt::NotFollowed });
         drops
             .chain(changes)
+            .chain(lost)
             .min()
-            .or(opaque)
+            .or_else(|| unfollowed(&trace))
             .or_else(|| self.intruding(series))
             .or_else(|| self.comparing(series, &trace))
     }
@@ -130,7 +140,14 @@ impl<'a> Forecast<'a> {
                 Origin::Target => tells_targets_apart(series, trace, label),
                 Origin::Absent => false,
             };
-            return doubt(Doubt::MayMerge(label.to_owned())).filter(|_| tells_apart);
+            let is_added_up = origin != Origin::Target
+                && series.selector.reading.adds_up(label)
+                && series.scrape.sums_up(series.selector)
+                && series.metric.is_none_or(|metric| series.scrape.sums_up_metric(metric))
+                && label != "le"
+                && !trace.written.contains_key(METRIC_NAME);
+            return doubt(Doubt::MayMerge(label.to_owned()))
+                .filter(|_| tells_apart && !is_added_up);
         }
         if origin == Origin::Unknown {
             // A new label does no harm, unless the query selects series without it.
@@ -177,12 +194,13 @@ impl<'a> Forecast<'a> {
         let is_even = |step: &Step| step.action != Action::LabelMap && step.inputs().all(is_shared);
         let ignores_target =
             comparison.ignored.iter().any(|label| series.origin(label) == Origin::Target);
-        let by_names = |step: &Step| {
-            matches!(step.action, Action::LabelDrop | Action::LabelKeep | Action::LabelMap)
+        let by_names = |(rule, step): (usize, &Step)| {
+            !trace.is_known(rule)
+                && matches!(step.action, Action::LabelDrop | Action::LabelKeep | Action::LabelMap)
         };
         if scrape.job.has_unnamed_labels
             && (!is_one_job || ignores_target)
-            && let Some(rule) = self.rules.steps().iter().position(by_names)
+            && let Some(rule) = self.rules.steps().iter().enumerate().position(by_names)
         {
             return Some(Risk::Doubt { rule, doubt: Doubt::NotFollowed });
         }
@@ -201,16 +219,24 @@ impl<'a> Forecast<'a> {
         }
         let mut whole_metric = series.selector.clone();
         whole_metric.matchers.retain(|matcher| matcher.label == METRIC_NAME);
-        let trace = self.tracer.trace(&Possible { selector: &whole_metric, ..series.clone() });
+        let whole_metric = Possible { selector: &whole_metric, ..series.clone() };
+        let mut trace = self.tracer.trace(&whole_metric);
+        if let Some(change) = &self.change {
+            change.keep_new_effects(&whole_metric, &mut trace);
+        }
+        let opaque = unfollowed(&trace);
         let changed = trace.changes.into_iter().find(|(label, _)| {
             series.origin(label) == Origin::Exposed
                 && !series.selector.matchers_of(label).is_empty()
         });
-        let opaque = trace.opaque.map(|rule| Risk::Doubt { rule, doubt: Doubt::NotFollowed });
         changed
             .map(|(label, by)| Risk::Doubt { rule: by.rule, doubt: Doubt::MayChange(label) })
             .or(opaque)
     }
+}
+
+fn unfollowed(trace: &Trace) -> Option<Risk> {
+    Some(Risk::Doubt { rule: *trace.unfollowed.first()?, doubt: Doubt::NotFollowed })
 }
 
 /// Returns `true` if the change of a target's label may give two targets the same series.
@@ -218,7 +244,7 @@ fn tells_targets_apart(series: &Possible<'_>, trace: &Trace, label: &str) -> boo
     let Scrape { job, target, .. } = series.scrape;
     let is_changed = |label: &str| trace.changes.contains_key(label);
     let is_selected =
-        |metric: &Metric| metric.series.iter().any(|one| metric.selects(series.selector, one));
+        |metric: &Metric| metric.series.iter().any(|one| metric.selects(series.selector, &one));
     let distinct: &[&str] = match job.discovery {
         Discovery::Pods => &["instance", "pod"],
         Discovery::Other => &["instance"],

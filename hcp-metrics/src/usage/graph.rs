@@ -33,7 +33,7 @@ impl<'a> Graph<'a> {
             let id = |selector: &'a Selector| {
                 let matchers: Vec<_> = selector.matchers.iter().map(ToString::to_string).collect();
                 *selector_ids
-                    .entry((matchers, &selector.labels, &selector.comparison))
+                    .entry((matchers, &selector.labels, &selector.comparison, &selector.reading))
                     .or_insert_with(|| {
                         selectors.push(selector);
                         selectors.len() - 1

@@ -4,12 +4,11 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use super::scrape::Scrape;
+use super::outcome::{Fate, Outcome};
+use super::scrape::Metric;
 use super::selector::Selector;
-use crate::exposition::refusal;
-use crate::job::REPORT_SERIES;
-use crate::label::{LabelCompat, Labels, METRIC_NAME, NameScheme};
-use crate::relabel::{Rules, Scratch, Verdict};
+use crate::label::{Labels, METRIC_NAME};
+use crate::relabel::{Rules, Scratch};
 
 /// The effect of a relabel rule on series that a query needs.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -26,6 +25,16 @@ pub enum Harm {
     ScrapeFails,
     /// The rule drops a whole target. The index of the rule refers to `relabel_configs`.
     TargetDropped,
+    /// The payload exceeds a limit of the job, so Prometheus refuses all samples of the target.
+    OverLimit,
+    /// The selector needs this label, which neither the metric nor its targets can have.
+    MissingLabel(String),
+    /// The query needs more than the rates of a summed family, whose totals begin at zero.
+    Summed,
+    /// This label, which the query reads, has other values than with the base.
+    LabelDiffers(String),
+    /// A job or a static target of the base is gone.
+    TargetRemoved,
 }
 
 /// The harm that rules do to one selector.
@@ -39,193 +48,227 @@ pub(super) struct Damage {
     pub(super) has_renamed: bool,
 }
 
-/// A payload after the rules.
-pub(super) struct Outcome<'a> {
-    scrape: &'a Scrape,
-    rules: &'a Rules,
-    /// The fate of each series, by the name of its metric.
-    fates: BTreeMap<&'a str, Vec<Fate>>,
-    /// The old name and the index of each renamed series, by its new name. Dropped series count, too.
-    renamed: BTreeMap<String, Vec<(&'a str, usize)>>,
-    /// The rule that fails the whole scrape, or drops the target.
-    failure: Option<(usize, Harm)>,
+/// The series of a metric with the base, in the same order as with the new rules.
+#[derive(Clone, Copy)]
+struct BaseMetric<'a> {
+    outcome: &'a Outcome<'a>,
+    metric: &'a Metric,
+    name: &'a str,
 }
 
-enum Fate {
-    Unchanged,
-    Changed(Labels),
-    Dropped(usize),
-    /// The rule with this index gives the series the labels of another series.
-    Merged(usize, Labels),
+/// One series, with its metric and its index in that metric.
+#[derive(Clone, Copy)]
+struct IndexedSeries<'a> {
+    name: &'a str,
+    metric: &'a Metric,
+    index: usize,
 }
 
-impl<'a> Outcome<'a> {
-    /// Applies the rules to scrapes whose series can collide with each other.
-    pub(super) fn of_targets(
-        scrapes: impl IntoIterator<Item = &'a Scrape>,
-        rules: &'a Rules,
-    ) -> Vec<Self> {
-        let mut owners = BTreeMap::new();
-        scrapes.into_iter().map(|scrape| Self::new(scrape, rules, &mut owners)).collect()
+impl Harm {
+    /// Returns `false` if the job as a whole does the harm, and not one of its rules.
+    pub(super) const fn has_rule(&self) -> bool {
+        matches!(
+            self,
+            Self::Dropped
+                | Self::Changed(_)
+                | Self::Merged
+                | Self::ScrapeFails
+                | Self::TargetDropped
+        )
     }
+}
 
-    /// Returns the outcome for a target that a rule for targets drops.
-    pub(super) fn of_lost(scrape: &'a Scrape, rules: &'a Rules, rule: usize) -> Self {
-        let failure = Some((rule, Harm::TargetDropped));
-        Self { failure, ..Self::new(scrape, rules, &mut BTreeMap::new()) }
-    }
-
-    /// `owners` has the first series for each result of the rules.
-    fn new(
-        scrape: &'a Scrape,
-        rules: &'a Rules,
-        owners: &mut BTreeMap<String, &'a Labels>,
-    ) -> Self {
-        let mut outcome =
-            Self { scrape, rules, fates: BTreeMap::new(), renamed: BTreeMap::new(), failure: None };
-        let mut applier = rules.applier();
-        let may_rename = rules.steps().iter().any(|step| step.may_set(METRIC_NAME));
-        for (name, metric) in &scrape.metrics {
-            for (index, before) in metric.series.iter().enumerate() {
-                let mut after = before.clone();
-                let verdict = applier.apply(&mut after);
-                if may_rename && verdict != Verdict::Keep {
-                    after = stages(rules, before).last().unwrap_or_default();
-                }
-                if let Some(new) = after.get(METRIC_NAME).filter(|new| may_rename && new != name) {
-                    outcome.renamed.entry(new.to_owned()).or_default().push((name, index));
-                }
-                let fate = match verdict {
-                    Verdict::Drop(rule) => Fate::Dropped(rule),
-                    _ if rules.is_filter() => Fate::Unchanged,
-                    _ => outcome.kept(before, after, owners),
-                };
-                outcome.fates.entry(name).or_default().push(fate);
-            }
+impl Outcome<'_> {
+    /// Adds the harm to a selector. With `base`, the same target under the old rules, adds only new harm.
+    pub(super) fn assess(
+        &self,
+        selector: &Selector,
+        base: Option<&Outcome<'_>>,
+        damage: &mut Damage,
+    ) {
+        if base.is_some_and(Outcome::surely_fails) {
+            return;
         }
-        outcome
-    }
-
-    fn kept(
-        &mut self,
-        before: &'a Labels,
-        after: Labels,
-        owners: &mut BTreeMap<String, &'a Labels>,
-    ) -> Fate {
-        let Self { scrape, rules, .. } = *self;
-        let is_legacy = |labels: &Labels| {
-            NameScheme::Legacy.allows_metric(labels.get(METRIC_NAME).unwrap_or_default())
-        };
-        let is_refused = |labels: &Labels| {
-            refusal(labels).is_some()
-                || (scrape.compat == LabelCompat::Raw && is_legacy(before) && !is_legacy(labels))
-        };
-        if is_refused(&after) {
-            // Prometheus silently drops a series without any label.
-            if self.failure.is_none() && !(after.is_empty() && removes_open_labels(scrape, rules)) {
-                let valid =
-                    stages(rules, before).enumerate().filter(|(_, labels)| !is_refused(labels));
-                self.failure =
-                    Some((valid.last().map_or(0, |(rule, _)| rule + 1), Harm::ScrapeFails));
-            }
-            return Fate::Changed(after);
+        match &self.failure {
+            Some(cause) => self.assess_failure(cause.clone(), selector, damage),
+            None => self.assess_series(selector, base, damage),
         }
-        let owner: &Labels = owners.entry(after.to_string()).or_insert(before);
-        if owner != before
-            && let Some(rule) = stages(rules, before)
-                .zip(stages(rules, owner))
-                .position(|(one, other)| one == other)
-        {
-            return Fate::Merged(rule, after);
-        }
-        Fate::Changed(after)
     }
 
     /// Adds the loss of everything that the selector can get from the target.
     fn assess_failure(&self, cause: (usize, Harm), selector: &Selector, damage: &mut Damage) {
-        let scrape = self.scrape;
         let mut own = Damage::default();
-        self.assess_series(selector, &mut own);
-        let may_select = |name| REPORT_SERIES.contains(&name) || scrape.may_expose(selector, name);
-        if own.selected > 0
-            || (scrape.is_meant_by(selector) && selector.name().is_none_or(may_select))
-        {
+        self.assess_series(selector, None, &mut own);
+        if own.selected > 0 || self.scrape.may_serve(selector) {
             damage.selected += own.selected;
             *damage.harmed.entry(cause).or_default() += own.selected;
         }
     }
 
-    /// Adds the harm to series that the selector matches only by their new name.
-    fn assess_renamed(&self, selector: &Selector, damage: &mut Damage) {
-        for (new, series) in self.renamed.iter().filter(|(new, _)| selector.admits_name(new)) {
-            for &(old, index) in series.iter().filter(|(old, _)| !selector.admits_name(old)) {
-                let metric = &self.scrape.metrics[old];
-                let before = &metric.series[index];
-                let mut expected = before.clone();
-                expected.set(METRIC_NAME, new);
-                if !metric.selects(selector, &expected) {
-                    continue;
-                }
-                let harm = match &self.fates[old][index] {
-                    Fate::Dropped(rule) => Some((*rule, Harm::Dropped)),
-                    Fate::Merged(rule, _) => Some((*rule, Harm::Merged)),
-                    // The series joins a metric that the target exposes, too.
-                    Fate::Changed(after) if self.scrape.metrics.contains_key(new) => {
-                        change(self.rules, selector, before, after, |label| {
-                            metric.known.contains(label)
-                        })
-                    }
-                    Fate::Changed(after) => {
-                        // The query expects the rename, so only other changes can harm the query.
-                        let mut after = after.clone();
-                        after.set(METRIC_NAME, old);
-                        change(self.rules, selector, before, &after, |label| {
-                            metric.known.contains(label)
-                        })
-                    }
-                    Fate::Unchanged => None,
-                };
-                damage.selected += 1;
-                damage.has_renamed = true;
-                if let Some(harm) = harm {
-                    *damage.harmed.entry(harm).or_default() += 1;
-                }
-            }
-        }
-    }
-
-    /// Adds the harm to a selector.
-    pub(super) fn assess(&self, selector: &Selector, damage: &mut Damage) {
-        match &self.failure {
-            Some(cause) => self.assess_failure(cause.clone(), selector, damage),
-            None => self.assess_series(selector, damage),
-        }
-    }
-
-    fn assess_series(&self, selector: &Selector, damage: &mut Damage) {
-        self.assess_renamed(selector, damage);
+    fn assess_series(&self, selector: &Selector, base: Option<&Outcome<'_>>, damage: &mut Damage) {
         for (name, metric) in self.scrape.metrics_of(selector) {
-            for (before, fate) in metric.series.iter().zip(&self.fates[&**name]) {
-                let is_selected = metric.selects(selector, before);
-                let harm = match fate {
-                    Fate::Dropped(rule) if is_selected => Some((*rule, Harm::Dropped)),
-                    Fate::Merged(rule, after) if is_selected || metric.selects(selector, after) => {
-                        Some((*rule, Harm::Merged))
-                    }
-                    Fate::Changed(after) if is_selected || metric.selects(selector, after) => {
-                        change(self.rules, selector, before, after, |label| {
-                            metric.known.contains(label)
-                        })
-                    }
-                    _ => None,
-                };
-                damage.selected += usize::from(is_selected || harm.is_some());
-                if let Some(harm) = harm {
-                    *damage.harmed.entry(harm).or_default() += 1;
+            let base = BaseMetric::of(base, name, metric);
+            for index in 0..metric.series.len() {
+                let series = IndexedSeries { name, metric, index };
+                let before = metric.series.get(index);
+                let harm = self.harm(selector, series, &before);
+                let harm = self.new_harm(selector, series, base, harm);
+                damage.add(metric.selects(selector, &before), harm);
+            }
+        }
+        for (new, series) in self.renamed_to(selector, base) {
+            for (name, indexes) in series.chunk_by(|one, next| one.0 == next.0).map(by_metric) {
+                let metric = &self.scrape.metrics[name];
+                let base = BaseMetric::of(base, name, metric);
+                for index in indexes {
+                    let series = IndexedSeries { name, metric, index };
+                    self.assess_renamed(selector, series, new, base, damage);
                 }
             }
         }
     }
+
+    /// Returns the series that the selector matches only by a new name, now or with the base.
+    fn renamed_to<'s>(
+        &'s self,
+        selector: &Selector,
+        base: Option<&'s Outcome<'_>>,
+    ) -> BTreeMap<&'s str, Vec<(&'s str, usize)>> {
+        let mut renamed = BTreeMap::<_, Vec<_>>::new();
+        let of_base = base.into_iter().flat_map(|base| &base.renamed);
+        for (new, series) in self.renamed.iter().chain(of_base) {
+            if selector.admits_name(new) {
+                let is_here = |&(old, index): &(&str, usize)| {
+                    !selector.admits_name(old)
+                        && self.fates.get(old).is_some_and(|fates| index < fates.len())
+                };
+                let all = renamed.entry(&**new).or_default();
+                all.extend(series.iter().copied().filter(is_here));
+                all.sort_unstable();
+                all.dedup();
+            }
+        }
+        renamed
+    }
+
+    fn assess_renamed(
+        &self,
+        selector: &Selector,
+        series: IndexedSeries<'_>,
+        new: &str,
+        base: Option<BaseMetric<'_>>,
+        damage: &mut Damage,
+    ) {
+        let IndexedSeries { name, metric, index } = series;
+        let before = metric.series.get(index);
+        let mut expected = before.clone();
+        expected.set(METRIC_NAME, new);
+        if !metric.selects(selector, &expected) {
+            return;
+        }
+        let harm = match self.fates[name][index] {
+            Fate::Dropped(rule) => Some((rule, Harm::Dropped)),
+            Fate::Merged(rule) | Fate::Summed(rule) => Some((rule, Harm::Merged)),
+            fate => self.after(&before, fate).and_then(|mut after| {
+                // The query expects the rename, unless the series joins a metric of the target.
+                if !self.scrape.metrics.contains_key(new) {
+                    after.set(METRIC_NAME, name);
+                }
+                change(self.rules, selector, &before, &after, |label| metric.known.contains(label))
+            }),
+        };
+        damage.has_renamed = true;
+        damage.add(true, self.new_harm(selector, series, base, harm));
+    }
+
+    /// Returns the harm to a series that has a name of the selector before the rules.
+    fn harm(
+        &self,
+        selector: &Selector,
+        IndexedSeries { name, metric, index }: IndexedSeries<'_>,
+        before: &Labels,
+    ) -> Option<(usize, Harm)> {
+        let fate = self.fates[name][index];
+        let is_selected = metric.selects(selector, before);
+        let after = match fate {
+            Fate::Unchanged => return None,
+            Fate::Dropped(rule) if is_selected => return Some((rule, Harm::Dropped)),
+            _ => self.after(before, fate)?,
+        };
+        if !is_selected && !metric.selects(selector, &after) {
+            return None;
+        }
+        let mut changed = before.iter().filter(|(label, value)| after.get(label) != Some(value));
+        match fate {
+            Fate::Merged(rule) => Some((rule, Harm::Merged)),
+            Fate::Summed(rule) if !changed.all(|(label, _)| selector.reading.adds_up(label)) => {
+                Some((rule, Harm::Merged))
+            }
+            Fate::Summed(rule) if selector.reading.sum.is_none() => Some((rule, Harm::Merged)),
+            _ => change(self.rules, selector, before, &after, |label| metric.known.contains(label)),
+        }
+    }
+
+    /// Returns `harm`, unless the query gets the same from this series as with the base.
+    fn new_harm(
+        &self,
+        selector: &Selector,
+        series: IndexedSeries<'_>,
+        base: Option<BaseMetric<'_>>,
+        harm: Option<(usize, Harm)>,
+    ) -> Option<(usize, Harm)> {
+        let Some(BaseMetric { outcome, metric, name }) = base else { return harm };
+        let old_series = IndexedSeries { name, metric, index: series.index };
+        let old = outcome.stored(selector, old_series);
+        let new = self.stored(selector, series);
+        let Some((old, was_summed)) = old else { return harm.filter(|_| new.is_some()) };
+        let before = series.metric.series.get(series.index);
+        let fate = self.fates[series.name][series.index];
+        let after = self.after(&before, fate).unwrap_or_default();
+        let differs = |label: &&str| selector.reads(label) && old.get(label) != after.get(label);
+        let lost = old.iter().map(|(label, _)| label).find(differs);
+        let gained = after.iter().map(|(label, _)| label).find(differs);
+        let is_same = new.is_some_and(|(_, is_summed)| is_summed == was_summed);
+        if is_same && lost.is_none() && gained.is_none() {
+            return None;
+        }
+        match fate {
+            _ if harm.is_some() => harm,
+            Fate::Dropped(rule) => Some((rule, Harm::Dropped)),
+            Fate::Merged(rule) => Some((rule, Harm::Merged)),
+            _ => lost.map(|label| (0, Harm::LabelDiffers(label.to_owned()))),
+        }
+    }
+
+    /// Returns the labels with which Prometheus stores a series, if the selector matches them. The
+    /// flag is `true` if the series is added to another series.
+    fn stored(&self, selector: &Selector, series: IndexedSeries<'_>) -> Option<(Labels, bool)> {
+        let fate = self.fates[series.name][series.index];
+        let after = self.after(&series.metric.series.get(series.index), fate)?;
+        let is_stored = !matches!(fate, Fate::Merged(_)) && series.metric.selects(selector, &after);
+        is_stored.then_some((after, matches!(fate, Fate::Summed(_))))
+    }
+}
+
+impl<'a> BaseMetric<'a> {
+    fn of(base: Option<&'a Outcome<'a>>, name: &'a str, new: &Metric) -> Option<Self> {
+        let outcome = base?;
+        let metric = outcome.scrape.metrics.get(name)?;
+        metric.series.has_same_rows(&new.series).then_some(Self { outcome, metric, name })
+    }
+}
+
+impl Damage {
+    fn add(&mut self, is_selected: bool, harm: Option<(usize, Harm)>) {
+        self.selected += usize::from(is_selected || harm.is_some());
+        if let Some(harm) = harm {
+            *self.harmed.entry(harm).or_default() += 1;
+        }
+    }
+}
+
+fn by_metric<'s>(series: &[(&'s str, usize)]) -> (&'s str, impl Iterator<Item = usize>) {
+    (series[0].0, series.iter().map(|(_, index)| *index))
 }
 
 /// Finds a label of the series that the query reads, and the rule that changes it.
@@ -250,10 +293,6 @@ pub(super) fn change(
     let rule =
         stages(rules, before).position(|labels| labels.get(label).unwrap_or_default() != value)?;
     Some((rule, Harm::Changed(label.to_owned())))
-}
-
-fn removes_open_labels(scrape: &Scrape, rules: &Rules) -> bool {
-    scrape.job.open.iter().all(|label| rules.steps().iter().any(|step| !step.ignores(label)))
 }
 
 /// Returns the labels of a kept series after each rule.

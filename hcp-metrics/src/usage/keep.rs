@@ -56,10 +56,11 @@ pub(super) fn rule(selectors: &[&Selector], scrapes: &[&Scrape]) -> Option<Relab
 /// Returns `true` if a selector has no metric name, and all series of the payloads have a `job` that it rejects.
 pub(super) fn is_for_another_job(selector: &Selector, scrapes: &[&Scrape]) -> bool {
     let metrics = scrapes.iter().flat_map(|scrape| scrape.metrics.values());
-    let mut jobs = metrics.flat_map(|metric| &metric.series).map(|series| series.get("job"));
+    let mut series = metrics.flat_map(|metric| metric.series.iter());
     requirement(selector, METRIC_NAME).is_none()
-        && requirement(selector, "job")
-            .is_some_and(|wanted| jobs.all(|job| job.is_some_and(|job| !wanted.matches(job))))
+        && requirement(selector, "job").is_some_and(|wanted| {
+            series.all(|one| one.get("job").is_some_and(|job| !wanted.matches(job)))
+        })
 }
 
 /// Any value. In Prometheus 2, a dot alone matches no newline.
@@ -100,7 +101,7 @@ fn useful_labels<'p>(
                 .filter_map(|label| Some((requirement(selector, label)?, series.get(label)?)));
             tests.all(|(matcher, value)| matcher.matches(value))
         };
-        let series = metrics().flat_map(|metric| &metric.series);
+        let series = metrics().flat_map(|metric| metric.series.iter());
         series.filter(|series| selectors.iter().any(|selector| passes(selector, series))).count()
     };
     let is_testable = |label: &&str| {
@@ -113,6 +114,9 @@ fn useful_labels<'p>(
         .map(String::as_str)
         .filter(is_testable)
         .collect();
+    if labels.is_empty() {
+        return labels.into_iter();
+    }
     let fewest = kept(&labels);
     for label in labels.clone() {
         labels.remove(label);

@@ -20,6 +20,8 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
+#[cfg(feature = "files")]
+mod base;
 mod breaks;
 mod check;
 mod derive;
@@ -36,6 +38,7 @@ mod keep;
 mod merged_jobs;
 mod obstacle;
 mod other_targets;
+mod outcome;
 mod passed_over;
 mod perses;
 mod placed;
@@ -44,20 +47,25 @@ mod promql;
 mod query;
 mod query_log;
 mod read;
+mod rule_change;
 mod scrape;
 mod selector;
+mod series;
 mod summary;
+mod target_change;
 mod trace;
+mod trials;
 mod undecided;
+mod unsatisfiable;
 mod values;
 mod variables;
 
-pub use breaks::{Break, Breaks};
+pub use breaks::{Break, Breaks, FailingJob};
 pub use derive::{ComponentSet, DerivedSet, UnusedFamily};
 pub use error::UsageError;
 pub use harm::Harm;
 pub use obstacle::Obstacle;
 pub use passed_over::{PassReason, PassedOver};
 pub use query::{NotUnderstood, Query, Usage, User, UserKind};
-pub use scrape::Scrape;
+pub use scrape::{Scrape, SeriesGroup};
 pub use undecided::{Doubt, Undecided};

@@ -13,13 +13,15 @@ use super::selector::Selector;
 
 impl Usage {
     pub(super) fn other_targets(&self, scrapes: &[&Scrape]) -> BTreeSet<String> {
-        let is_for_others = |selector: &&Selector| {
-            let Some(name) = selector.name() else { return false };
-            let sources = || scrapes.iter().filter(|scrape| scrape.metrics.contains_key(name));
-            sources().next().is_some() && !sources().any(|scrape| scrape.is_meant_by(selector))
-        };
-        self.selectors().filter(is_for_others).map(ToString::to_string).collect()
+        let selectors = self.selectors().filter(|selector| is_for_other_targets(selector, scrapes));
+        selectors.map(ToString::to_string).collect()
     }
+}
+
+pub(super) fn is_for_other_targets(selector: &Selector, scrapes: &[&Scrape]) -> bool {
+    let Some(name) = selector.name() else { return false };
+    let sources = || scrapes.iter().filter(|scrape| scrape.metrics.contains_key(name));
+    sources().next().is_some() && !sources().any(|scrape| scrape.is_meant_by(selector))
 }
 
 pub(super) fn write(

@@ -1,10 +1,12 @@
 //! The series of a payload as the rules of a job see them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::scrape::{Metric, Scrape};
-use crate::job::{Discovery, Job, REPORT_SERIES, Target};
+use super::series::MetricsBuilder;
+use crate::exposition::MetricKind;
+use crate::job::{Discovery, Job, LimitAmounts, REPORT_SERIES, Target};
 use crate::label::{Labels, METRIC_NAME};
 use crate::relabel::{Rules, Verdict};
 use crate::sets::Component;
@@ -16,6 +18,9 @@ impl Scrape {
         for (name, value) in &self.target {
             job.set_label(name, value);
         }
+        let is_open = |label: &&String| job.honor_labels || !self.exposes(label);
+        let optional: Vec<_> = job.optional.iter().filter(is_open).cloned().collect();
+        job.open.extend(optional);
         let job = Arc::new(job);
         let place = |target: &Target| {
             let mut scrape = Self { target: target.clone(), job: Arc::clone(&job), ..self.clone() };
@@ -33,40 +38,43 @@ impl Scrape {
 
     /// Returns the series that a placed scrape offers to remote write after the rules for samples.
     pub(super) fn sent(&self, rules: &Rules, remote: &Job) -> Self {
-        let mut metrics = BTreeMap::<String, Metric>::new();
+        let external = remote.labels_of(&remote.targets[0]);
+        let mut metrics = MetricsBuilder::default();
+        let mut send = |mut series: Labels| {
+            let own = series.clone();
+            external.merge(&mut series, |label| own.get(label).is_some());
+            metrics.add("", MetricKind::Unknown, &series, &[]);
+        };
+        let mut exposed = BTreeMap::<String, &BTreeSet<String>>::new();
         let mut applier = rules.applier();
         for old in self.metrics.values() {
-            for mut series in old.series.iter().cloned() {
+            for mut series in old.series.iter() {
                 if applier.apply(&mut series) == Verdict::Keep {
                     let name = series.get(METRIC_NAME).unwrap_or_default().to_owned();
-                    let begin = || Metric { exposed: old.exposed.clone(), ..Metric::default() };
-                    metrics.entry(name).or_insert_with(begin).series.push(series);
+                    exposed.entry(name).or_insert(&old.exposed);
+                    send(series);
                 }
             }
         }
         for name in REPORT_SERIES {
             let mut series: Labels = self.target.iter().collect();
             series.set(METRIC_NAME, name);
-            metrics.entry(name.to_owned()).or_default().series.push(series);
+            send(series);
         }
-        let mut job = Job::clone(&self.job);
+        let mut metrics = metrics.finish();
+        let mut job = Job { limits: LimitAmounts::default(), sums: None, ..Job::clone(&self.job) };
+        job.earlier.0.push(rules.clone());
         let is_changed = |label: &str| rules.steps().iter().any(|step| step.may_change(label));
         let mut target = remote.targets[0].clone();
         target.retain(|label, _| !self.exposes(label) && !job.open.contains(label));
         target.extend(self.target.clone());
         target.retain(|label, _| !is_changed(label));
         job.open.extend(remote.open.iter().cloned());
-        let external = remote.labels_of(&remote.targets[0]);
-        for metric in metrics.values_mut() {
-            for series in &mut metric.series {
-                let own = series.clone();
-                external.merge(series, |label| own.get(label).is_some());
-                for (label, _) in series.iter().filter(|(label, _)| !job.open.contains(*label)) {
-                    if metric.known.insert(label.to_owned()) && !target.contains_key(label) {
-                        metric.exposed.insert(label.to_owned());
-                    }
-                }
-            }
+        for (name, metric) in &mut metrics {
+            metric.known.retain(|label| !job.open.contains(label));
+            metric.exposed = exposed.get(name).copied().cloned().unwrap_or_default();
+            let own = metric.known.iter().filter(|label| !target.contains_key(*label));
+            metric.exposed.extend(own.cloned());
         }
         Self {
             metrics,
@@ -74,6 +82,8 @@ impl Scrape {
             job: Arc::new(job),
             name: self.name.clone(),
             compat: self.compat,
+            bytes: self.bytes,
+            origin: Arc::clone(&self.origin),
             ..Self::empty(self.component)
         }
     }
@@ -129,19 +139,12 @@ impl Metric {
         );
         self.known.retain(|label| job.honor_labels || !job.open.contains(label));
         self.known.extend(target.keys().cloned());
-        for (series, empty) in
-            self.series.iter_mut().zip(&self.empty).filter(|_| !added.labels.is_empty())
-        {
-            let own = series.clone();
-            let is_exposed =
-                |label: &str| own.get(label).is_some() || empty.iter().any(|name| name == label);
-            added.merge(series, is_exposed);
-            self.known.retain(|label| !job.open.contains(label) || is_exposed(label));
-        }
+        self.known.retain(|label| !job.open.contains(label) || self.everywhere.contains(label));
         for (label, _) in added.labels.iter().filter(|_| !job.honor_labels) {
             if self.exposed.contains(label) {
                 self.exposed.insert(format!("exported_{label}"));
             }
         }
+        self.series.added = added;
     }
 }

@@ -3,11 +3,12 @@
 use std::collections::BTreeSet;
 
 use promql_parser::label::{self, MatchOp};
+use promql_parser::parser::token::T_SUM;
 use promql_parser::parser::value::ValueType;
 use promql_parser::parser::{self, Expr, LabelModifier, VectorMatchCardinality, VectorSelector};
 
 use super::obstacle::Obstacle;
-use super::selector::{Comparison, Matcher, Selector};
+use super::selector::{Comparison, Matcher, Reading, Selector, SumGrouping};
 use super::variables::{PLACEHOLDER, Strings};
 use crate::label::{METRIC_NAME, NameScheme};
 use crate::relabel::Pattern;
@@ -22,14 +23,14 @@ pub(super) fn parse(query: &str) -> Result<Vec<Selector>, Obstacle> {
     }
     let root = parser::parse(query).map_err(|message| syntax(&message))?;
     let mut selectors = Vec::new();
-    let mut open = vec![(&root, BTreeSet::new(), None)];
-    while let Some((expression, mut labels, outer)) = open.pop() {
+    let mut open = vec![(&root, BTreeSet::new(), None, Reading::default())];
+    while let Some((expression, mut labels, outer, reading)) = open.pop() {
         let comparison = comparison(expression, outer);
         labels.extend(named_labels(expression));
         let parts = match expression {
             Expr::VectorSelector(vector)
             | Expr::MatrixSelector(parser::MatrixSelector { vs: vector, .. }) => {
-                selectors.push(Selector { comparison, ..selector(vector, labels)? });
+                selectors.push(Selector { comparison, reading, ..selector(vector, labels)? });
                 continue;
             }
             Expr::Aggregate(aggregate) => aggregate.param.iter().chain([&aggregate.expr]).collect(),
@@ -45,9 +46,10 @@ pub(super) fn parse(query: &str) -> Result<Vec<Selector>, Obstacle> {
             Expr::NumberLiteral(_) | Expr::StringLiteral(_) => continue,
             Expr::Extension(_) => return Err(syntax("this is not PromQL")),
         };
-        open.extend(
-            parts.into_iter().rev().map(|part| (&**part, labels.clone(), comparison.clone())),
-        );
+        let reading = inner_reading(expression, reading);
+        for part in parts.into_iter().rev() {
+            open.push((&**part, labels.clone(), comparison.clone(), reading.clone()));
+        }
     }
     let operand = |one: &Selector| {
         one.comparison.as_ref().and_then(|_| one.name()).unwrap_or_default().to_owned()
@@ -100,6 +102,26 @@ fn comparison(expression: &Expr, outer: Option<Comparison>) -> Option<Comparison
     let mut comparison = outer.unwrap_or_default();
     comparison.ignored.extend(ignored);
     Some(comparison)
+}
+
+/// Returns how an expression reads its operands. `outer` says how its own result is read.
+fn inner_reading(expression: &Expr, outer: Reading) -> Reading {
+    match expression {
+        Expr::Paren(_) => outer,
+        Expr::Aggregate(aggregate) if aggregate.op.id() == T_SUM => {
+            let grouping = match &aggregate.modifier {
+                Some(LabelModifier::Exclude(labels)) => {
+                    SumGrouping::Without(labels.labels.iter().cloned().collect())
+                }
+                _ => SumGrouping::By,
+            };
+            Reading { is_rate: false, sum: Some(grouping) }
+        }
+        Expr::Call(call) if ["rate", "irate", "increase"].contains(&call.func.name) => {
+            Reading { is_rate: true, ..outer }
+        }
+        _ => Reading::default(),
+    }
 }
 
 /// Returns the labels that an operation reads from its operands.
@@ -155,7 +177,7 @@ fn selector(vector: &VectorSelector, mut labels: BTreeSet<String>) -> Result<Sel
         labels.insert(variable.label);
     }
     matchers.sort_by_key(|matcher| matcher.label != METRIC_NAME);
-    Ok(Selector { matchers, labels, comparison: None })
+    Ok(Selector { matchers, labels, comparison: None, reading: Reading::default() })
 }
 
 /// The parser compiles regular expressions as Rust does. This compiles them again as Go does.

@@ -6,9 +6,12 @@ use std::sync::Arc;
 
 use super::error::UsageError;
 use super::selector::Selector;
-use crate::exposition::{ExpositionError, Format, SampleStream, StreamedSample, TargetLabels};
-use crate::job::{Discovery, Job, Target};
-use crate::label::{LabelCompat, Labels, METRIC_NAME};
+use super::series::{MetricsBuilder, SeriesList};
+use crate::exposition::{
+    ExpositionError, Format, MetricKind, SampleStream, StreamedSample, TargetLabels,
+};
+use crate::job::{Discovery, Job, REPORT_SERIES, Target};
+use crate::label::{LabelCompat, Labels};
 use crate::sets::Component;
 
 /// The beginnings of the names that only etcd has. Its clients also have names with `etcd_`.
@@ -25,8 +28,8 @@ const ETCD_PREFIXES: [&str; 8] = [
 
 /// The series of one scrape of a component, before any rule.
 ///
-/// Labels that Prometheus adds later, such as `job` and `cluster`, are not known. Every matcher for them counts as satisfied, unless
-/// you set them with [`Self::with_label`].
+/// Labels that Prometheus adds later, such as `job` and `cluster`, come from the configuration of the job, or from [`Self::with_label`].
+/// If neither is known, every matcher for them counts as satisfied.
 #[derive(Clone, Debug)]
 pub struct Scrape {
     pub(super) component: Component,
@@ -37,19 +40,44 @@ pub struct Scrape {
     /// The series get these labels only in [`Self::placed`].
     pub(super) target: Target,
     pub(super) job: Arc<Job>,
+    /// The length of the payload.
+    pub(super) bytes: u64,
+    /// All copies of one payload share this.
+    pub(super) origin: Arc<()>,
+}
+
+/// Series of one metric that agree in some labels, as in a result of PromQL's `count by`.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct SeriesGroup {
+    /// The name of the family.
+    pub family: String,
+    /// The metric name, and the labels in which the series agree.
+    pub labels: Labels,
+    /// The number of series.
+    pub series: usize,
+}
+
+/// Reads a payload chunk by chunk.
+pub(super) struct ScrapeReader {
+    stream: SampleStream,
+    compat: LabelCompat,
+    metrics: MetricsBuilder,
+    bytes: u64,
 }
 
 /// The series with the same name.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Metric {
     pub(super) family: String,
+    pub(super) kind: MetricKind,
     /// The labels whose values are known.
     pub(super) known: BTreeSet<String>,
     /// The labels that the component writes, also with empty values.
     pub(super) exposed: BTreeSet<String>,
-    pub(super) series: Vec<Labels>,
-    /// The empty labels of each series. With `honor_labels`, they keep the labels of the target away.
-    pub(super) empty: Vec<Vec<String>>,
+    /// The labels that the component writes in every series.
+    pub(super) everywhere: BTreeSet<String>,
+    pub(super) series: SeriesList,
 }
 
 impl Scrape {
@@ -72,14 +100,29 @@ impl Scrape {
         text: &[u8],
         compat: LabelCompat,
     ) -> Result<Self, ExpositionError> {
-        let mut scrape = Self { compat, ..Self::empty(component) };
-        let mut add = |sample: &StreamedSample<'_>| scrape.add(sample, compat);
         let has_eof = text.trim_ascii_end().ends_with(b"\n# EOF");
         let format = if has_eof { Format::OpenMetrics } else { Format::Text };
-        let mut stream = SampleStream::new(format);
-        text.chunks(64 << 10).try_for_each(|chunk| stream.push(chunk, &mut add))?;
-        stream.finish(&mut add)?;
-        Ok(scrape)
+        let mut reader = ScrapeReader::new(format, compat);
+        text.chunks(64 << 10).try_for_each(|chunk| reader.push(chunk))?;
+        reader.finish(component)
+    }
+
+    /// Returns the series of a job, with only some of their labels. This is enough for
+    /// [`Usage::smallest_set`](super::Usage::smallest_set) if the groups have the
+    /// [labels that the queries match](super::Usage::matched_labels).
+    #[must_use]
+    pub fn from_groups(groups: impl IntoIterator<Item = SeriesGroup>) -> Self {
+        let mut metrics = MetricsBuilder::default();
+        for group in groups {
+            for _ in 0..group.series {
+                metrics.add(&group.family, MetricKind::Unknown, &group.labels, &[]);
+            }
+        }
+        Self {
+            metrics: metrics.finish(),
+            compat: LabelCompat::Raw,
+            ..Self::empty(Component::Other)
+        }
     }
 
     pub(super) fn empty(component: Component) -> Self {
@@ -90,6 +133,8 @@ impl Scrape {
             compat: LabelCompat::default(),
             target: Target::new(),
             job: Arc::new(Job::discovered(Discovery::Pods)),
+            bytes: 0,
+            origin: Arc::default(),
         }
     }
 
@@ -126,24 +171,6 @@ impl Scrape {
         self
     }
 
-    fn add(&mut self, sample: &StreamedSample<'_>, compat: LabelCompat) {
-        let mut labels = Labels::new();
-        sample.show(compat, &TargetLabels::default(), &mut labels);
-        let metric =
-            self.metrics.entry(labels.get(METRIC_NAME).unwrap_or_default().to_owned()).or_default();
-        sample.family.clone_into(&mut metric.family);
-        for (name, _) in labels.iter() {
-            if !metric.known.contains(name) {
-                metric.known.insert(name.to_owned());
-                metric.exposed.extend((name != METRIC_NAME).then(|| name.to_owned()));
-            }
-        }
-        // An empty label can have a value after an error.
-        metric.exposed.extend(sample.empty.iter().cloned());
-        metric.empty.push(sample.empty.to_vec());
-        metric.series.push(labels);
-    }
-
     /// Returns the metrics whose names the selector can match.
     pub(super) fn metrics_of<'a>(
         &'a self,
@@ -170,6 +197,41 @@ impl Scrape {
         self.is_named_by(selector) || (has_word && !is_foreign)
     }
 
+    /// Returns `true` if the selector can get series from this target, now or later.
+    pub(super) fn may_serve(&self, selector: &Selector) -> bool {
+        let may_have = |name| {
+            REPORT_SERIES.contains(&name)
+                || self.metrics.contains_key(name)
+                || self.may_expose(selector, name)
+        };
+        self.is_meant_by(selector) && selector.name().is_none_or(may_have)
+    }
+
+    /// Returns `true` if the selector can match series of a summed family.
+    pub(super) fn sums_up(&self, selector: &Selector) -> bool {
+        let Some(sums) = self.job.sums.as_ref().filter(|_| self.is_meant_by(selector)) else {
+            return false;
+        };
+        match selector.name() {
+            Some(name) if !self.metrics.contains_key(name) => {
+                sums.may_take(name) && self.may_expose(selector, name)
+            }
+            _ => self.metrics_of(selector).any(|(name, metric)| {
+                self.sums_up_metric(metric) || (name.ends_with("_created") && sums.may_take(name))
+            }),
+        }
+    }
+
+    pub(super) fn sums_up_metric(&self, metric: &Metric) -> bool {
+        self.job.sums.as_ref().is_some_and(|sums| sums.takes(&metric.family, metric.kind))
+    }
+
+    /// Returns `true` if both scrapes come from one payload, or from one job without a payload.
+    pub(super) fn is_same_payload(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.origin, &other.origin)
+            || (self.bytes == 0 && other.bytes == 0 && self.name == other.name)
+    }
+
     pub(super) fn foreign_prefixes(&self) -> &'static [&'static str] {
         if matches!(self.component, Component::Etcd | Component::Other) {
             &[]
@@ -189,6 +251,30 @@ impl Scrape {
     pub(super) fn is_meant_by(&self, selector: &Selector) -> bool {
         selector.admits(|label| self.fixed(label, None))
     }
+}
+
+impl ScrapeReader {
+    pub(super) fn new(format: Format, compat: LabelCompat) -> Self {
+        let stream = SampleStream::new(format);
+        Self { stream, compat, metrics: MetricsBuilder::default(), bytes: 0 }
+    }
+
+    pub(super) fn push(&mut self, chunk: &[u8]) -> Result<(), ExpositionError> {
+        self.bytes += chunk.len() as u64;
+        self.stream.push(chunk, &mut |sample| add(&mut self.metrics, sample, self.compat))
+    }
+
+    pub(super) fn finish(mut self, component: Component) -> Result<Scrape, ExpositionError> {
+        self.stream.finish(&mut |sample| add(&mut self.metrics, sample, self.compat))?;
+        let Self { compat, metrics, bytes, .. } = self;
+        Ok(Scrape { metrics: metrics.finish(), compat, bytes, ..Scrape::empty(component) })
+    }
+}
+
+fn add(metrics: &mut MetricsBuilder, sample: &StreamedSample<'_>, compat: LabelCompat) {
+    let mut labels = Labels::new();
+    sample.show(compat, &TargetLabels::default(), &mut labels);
+    metrics.add(sample.family, sample.kind, &labels, sample.empty);
 }
 
 impl Metric {

@@ -13,6 +13,23 @@ pub(super) struct Selector {
     /// The labels that the query names in other places, such as `by` and `on`.
     pub(super) labels: BTreeSet<String>,
     pub(super) comparison: Option<Comparison>,
+    pub(super) reading: Reading,
+}
+
+/// The operations directly around a selector. They decide whether a sum keeps the result right.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Reading {
+    /// `true` within `rate`, `irate` or `increase`.
+    pub(super) is_rate: bool,
+    /// The `sum` around that function.
+    pub(super) sum: Option<SumGrouping>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum SumGrouping {
+    /// The result has only labels that the query names.
+    By,
+    Without(BTreeSet<String>),
 }
 
 /// An operation that compares labels without naming them, such as `/` without `on`.
@@ -35,7 +52,12 @@ pub(super) struct Matcher {
 
 impl Selector {
     pub(super) fn named(name: &str) -> Self {
-        Self { matchers: vec![Matcher::name(name)], labels: BTreeSet::new(), comparison: None }
+        Self {
+            matchers: vec![Matcher::name(name)],
+            labels: BTreeSet::new(),
+            comparison: None,
+            reading: Reading::default(),
+        }
     }
 
     /// Returns the metric name if the selector has exactly one.
@@ -68,6 +90,18 @@ impl Selector {
 
     pub(super) fn admits_name(&self, name: &str) -> bool {
         self.admits(|label| (label == METRIC_NAME).then_some(name))
+    }
+}
+
+impl Reading {
+    /// Returns `true` if the query adds up the rates of series that differ only in this label,
+    /// provided that the query does not name the label.
+    pub(super) fn adds_up(&self, label: &str) -> bool {
+        match &self.sum {
+            Some(SumGrouping::By) => self.is_rate,
+            Some(SumGrouping::Without(labels)) => self.is_rate && labels.contains(label),
+            None => false,
+        }
     }
 }
 

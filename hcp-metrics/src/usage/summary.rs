@@ -30,7 +30,9 @@ impl Breaks {
 
 impl Loss {
     fn of(one: &Break) -> Self {
-        if one.harm == Harm::ScrapeFails || (one.harmed == one.selected && one.example.is_none()) {
+        if matches!(one.harm, Harm::ScrapeFails | Harm::OverLimit)
+            || (one.harmed == one.selected && one.example.is_none())
+        {
             Self::Total
         } else if one.harmed > 0 {
             Self::Partial
@@ -44,6 +46,7 @@ impl fmt::Display for Summary<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Breaks { warnings, broken, undecided, .. } = self.0;
         warnings.iter().try_for_each(|warning| writeln!(f, "{warning}"))?;
+        self.0.failing_jobs.iter().try_for_each(|job| writeln!(f, "{job}"))?;
         let mut sorted: Vec<_> = broken.iter().collect();
         sorted.sort_by_key(|one| Loss::of(one));
         for of_rule in groups(sorted, Break::rule_name) {

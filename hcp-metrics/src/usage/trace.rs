@@ -23,8 +23,12 @@ pub(super) struct Trace {
     pub(super) drops: Vec<Suspicion>,
     /// The first rule that may change each label.
     pub(super) changes: BTreeMap<String, Suspicion>,
-    /// The first rule whose effect cannot be followed.
-    pub(super) opaque: Option<usize>,
+    /// Each rule that may change a label, with that label.
+    pub(super) writes: Vec<(usize, String)>,
+    /// The rules whose effect cannot be followed.
+    pub(super) unfollowed: Vec<usize>,
+    /// `true` for each rule whose effects the base has, too. Empty without a base.
+    known: Vec<bool>,
     /// The values of the changed labels.
     pub(super) written: BTreeMap<String, Values>,
 }
@@ -44,16 +48,19 @@ impl<'a> Tracer<'a> {
         Self { rules, languages: vec![OnceCell::new(); rules.steps().len()] }
     }
 
+    pub(super) fn language(&self, rule: usize) -> Option<&Language> {
+        let pattern = &self.rules.steps()[rule].pattern;
+        self.languages[rule].get_or_init(|| Language::of_large(pattern)).as_ref()
+    }
+
     pub(super) fn trace(&self, series: &Possible<'_>) -> Trace {
         let mut trace = Trace::default();
         for (rule, step) in self.rules.steps().iter().enumerate() {
             let sources: Vec<_> =
                 step.sources.iter().map(|label| trace.values(series, label)).collect();
-            let language =
-                || self.languages[rule].get_or_init(|| Language::of_large(&step.pattern)).as_ref();
             match step.action {
                 Action::Keep | Action::Drop | Action::Replace => {
-                    match answers(step, &sources, language) {
+                    match answers(step, &sources, || self.language(rule)) {
                         Some(answers) => trace.follow_regex(series, rule, step, answers),
                         None => trace.give_up(rule),
                     }
@@ -78,12 +85,24 @@ impl Suspicion {
 }
 
 impl Trace {
+    /// Removes the effects of the rules for which `known` is `true`.
+    pub(super) fn forget(&mut self, known: Vec<bool>) {
+        self.drops.retain(|suspicion| !known[suspicion.rule]);
+        self.changes.retain(|_, suspicion| !known[suspicion.rule]);
+        self.unfollowed.retain(|rule| !known[*rule]);
+        self.known = known;
+    }
+
+    pub(super) fn is_known(&self, rule: usize) -> bool {
+        self.known.get(rule) == Some(&true)
+    }
+
     fn values(&self, series: &Possible<'_>, label: &str) -> Values {
         self.written.get(label).cloned().unwrap_or_else(|| series.values(label))
     }
 
     fn give_up(&mut self, rule: usize) {
-        self.opaque.get_or_insert(rule);
+        self.unfollowed.push(rule);
     }
 
     fn follow_regex(&mut self, series: &Possible<'_>, rule: usize, step: &Step, answers: Answers) {
@@ -159,6 +178,7 @@ impl Trace {
     fn write(&mut self, series: &Possible<'_>, label: &str, values: Values, by: &Suspicion) {
         if values.only().is_none() || values.only() != self.values(series, label).only() {
             self.changes.entry(label.to_owned()).or_insert_with(|| by.clone());
+            self.writes.push((by.rule, label.to_owned()));
             self.written.insert(label.to_owned(), values);
         }
     }

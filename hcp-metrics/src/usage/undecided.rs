@@ -43,14 +43,23 @@ pub enum Doubt {
     OtherComponent,
     /// The rule cannot be followed for series that are not in the payload.
     NotFollowed,
+    /// This label, which the query uses, may have other values than with the base. No single rule is the cause.
+    LabelMayDiffer(String),
 }
 
 impl fmt::Display for Undecided {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { user, selector, rule, .. } = self;
         let component = Printable::new(&self.list);
-        write!(f, "not decided: {user} needs {selector}, and rule {rule} of {component} ")?;
+        write!(f, "not decided: {user} needs {selector}, and ")?;
+        if !matches!(self.doubt, Doubt::LabelMayDiffer(_)) {
+            write!(f, "rule {rule} of ")?;
+        }
+        write!(f, "{component} ")?;
         match &self.doubt {
+            Doubt::LabelMayDiffer(label) => {
+                write!(f, "may give its label {} other values than the base", Printable::new(label))
+            }
             Doubt::UnknownLabel(label) => write!(
                 f,
                 "drops by the label {}, whose values are not known; \

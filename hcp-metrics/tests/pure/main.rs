@@ -1,5 +1,7 @@
 //! The tests that need no other program.
 
+#[cfg(feature = "usage")]
+mod changes;
 mod collisions;
 mod dashboard_checks;
 mod dashboard_model;
@@ -33,6 +35,8 @@ mod usage;
 mod usage_forecast;
 #[cfg(feature = "usage")]
 mod usage_readers;
+#[cfg(feature = "usage")]
+mod whole_jobs;
 
 /// Chooses a number of cases: `full` if `HCP_TEST_ALL` is set, and `default` otherwise.
 fn repeats<T>(default: T, full: T) -> T {

@@ -10,6 +10,7 @@ mod judge;
 mod known_harms;
 mod libraries;
 mod native;
+mod summed_job;
 mod sums;
 
 use std::collections::BTreeSet;

@@ -1,6 +1,6 @@
 //! Finds unexpected effects of the rules on a payload.
 
-use hcp_core::Severity;
+use hcp_core::{Severity, ShellCommand};
 
 use super::super::Lint;
 use super::super::findings::Findings;
@@ -20,7 +20,7 @@ pub(super) fn check(subjects: &[Subject<'_>], tally: &Tally, findings: &mut Find
         }
         families(subject, counts, findings);
     }
-    let series = tally.unchecked();
+    let series = tally.unchecked;
     if series > 0
         && let Some(last) = subjects.iter().rfind(|subject| !subject.step.action.is_filter())
     {
@@ -106,5 +106,15 @@ fn families(subject: &Subject<'_>, counts: &RuleTally, findings: &mut Findings) 
     }
     if let Some(families) = collided.describe() {
         findings.add(Severity::Warning, place, Lint::SeriesCollide { families });
+    }
+    if !counts.summable.is_empty() {
+        let names: Vec<_> = counts.summable.iter().map(|name| regex_syntax::escape(name)).collect();
+        let flag = ShellCommand::new("--sum").arg(names.join("|")).to_string();
+        findings.add(Severity::Notice, place, Lint::CanSum { flag });
+    }
+    if let Some(families) = counts.renamed_into_sums.describe() {
+        let message = format!("the rule renames series of {families} into a summed family");
+        let remedy = "rename the series in Prometheus, after the sums";
+        findings.add(Severity::Refusal, place, Lint::CannotSum { message, remedy });
     }
 }

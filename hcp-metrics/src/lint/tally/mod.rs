@@ -3,11 +3,18 @@
 mod family;
 mod rule;
 
-use self::family::{Family, fingerprint};
+use self::family::Family;
 pub(super) use self::rule::{Forms, RuleTally};
-use crate::exposition::{StreamedSample, TargetLabels, refusal};
-use crate::label::{LabelCompat, Labels};
+use crate::exposition::{Collisions, Occurrence, StreamedSample, Sums, TargetLabels, refusal};
+use crate::label::{LabelCompat, Labels, METRIC_NAME};
 use crate::relabel::{Rules, Scratch};
+
+/// The largest number of series that are compared with each other.
+const MOST_SERIES: usize = 1 << 18;
+/// The number of series that are remembered after their family, because a target may write a family in several parts.
+const CARRIED_SERIES: usize = MOST_SERIES / 16;
+/// The largest number of families that are suggested for sums.
+const MOST_SUGGESTIONS: usize = 200;
 
 /// The effects of all rules on the samples seen so far.
 #[derive(Debug)]
@@ -16,11 +23,16 @@ pub(super) struct Tally {
     pub(super) by_rule: Vec<RuleTally>,
     pub(super) rules: Rules,
     pub(super) target: TargetLabels,
+    pub(super) sums: Option<Sums>,
+    /// The number of series whose later duplicates cannot be found.
+    pub(super) unchecked: usize,
+    /// The note about each series is its [`Self::stages`].
+    collisions: Collisions<Box<[u64]>>,
     filters_only: bool,
     family: Family,
     labels: Labels,
-    /// For each rule that can change labels, its index and a fingerprint of the labels after it.
-    stages: Vec<(usize, u64)>,
+    /// The hashes of the labels in the payload, and after each rule that can change labels.
+    stages: Vec<u64>,
     scratch: Scratch,
 }
 
@@ -30,6 +42,9 @@ impl Tally {
             samples: 0,
             target: TargetLabels::default(),
             by_rule: rules.rules().iter().map(RuleTally::new).collect(),
+            sums: None,
+            unchecked: 0,
+            collisions: Collisions::with_limit(&rules, MOST_SERIES),
             filters_only: rules.is_filter(),
             rules,
             family: Family::default(),
@@ -46,6 +61,9 @@ impl Tally {
         }
         sample.show(LabelCompat::Prometheus3, &self.target, &mut self.labels);
         self.stages.clear();
+        if !self.filters_only {
+            self.stages.push(self.collisions.hash(sample.labels.iter()));
+        }
         let mut refused_since = None;
         let mut dropped_by = None;
         for index in 0..self.by_rule.len() {
@@ -57,11 +75,43 @@ impl Tally {
         self.family.sample(sample.labels, dropped_by, stays);
         if let Some(rule) = refused_since.filter(|_| dropped_by.is_none()) {
             self.by_rule[rule].refused.add(sample.family, 1);
-        } else if stays
-            && !self.filters_only
-            && let Some(rule) = self.family.collides(sample.labels, &self.labels, &self.stages)
+        } else if stays && !self.filters_only {
+            self.compare(sample);
+        }
+    }
+
+    /// Counts a kept series for the rule that gives it the labels of another series, or a summed name.
+    fn compare(&mut self, sample: &StreamedSample<'_>) {
+        let StreamedSample { family, kind, labels, .. } = *sample;
+        let steps = self.rules.steps().iter().enumerate();
+        let mut changing = steps.filter(|(_, step)| !step.action.is_filter());
+        let name = self.labels.get(METRIC_NAME).unwrap_or_default();
+        if labels.get(METRIC_NAME) != Some(name)
+            && self.sums.as_ref().is_some_and(|sums| sums.may_take(name))
+            && let Some((rule, _)) = changing.clone().rfind(|(_, step)| step.may_set(METRIC_NAME))
         {
-            self.by_rule[rule].collided.add(sample.family, 1);
+            self.by_rule[rule].renamed_into_sums.add(family, 1);
+        }
+        let hash = self.collisions.hash(self.labels.iter());
+        let first = match self.collisions.record(hash, || self.stages.as_slice().into()) {
+            Occurrence::Repeated(first) => first,
+            Occurrence::First => return,
+            Occurrence::Unchecked => return self.unchecked += 1,
+        };
+        // If the series are equal at the first stage, the target has repeated a series.
+        let stage = self.stages.iter().zip(first).position(|(own, first)| own == first);
+        let Some((rule, _)) = stage.and_then(|stage| changing.nth(stage.checked_sub(1)?)) else {
+            return;
+        };
+        let can_sum =
+            Sums::allows(kind) && Sums::obstacle(family, kind, labels, &self.labels).is_none();
+        if can_sum && self.sums.as_ref().is_some_and(|sums| sums.names(family, kind)) {
+            return;
+        }
+        let tally = &mut self.by_rule[rule];
+        tally.collided.add(family, 1);
+        if can_sum && !tally.summable.contains(family) && tally.summable.len() < MOST_SUGGESTIONS {
+            tally.summable.insert(family.to_owned());
         }
     }
 
@@ -83,17 +133,15 @@ impl Tally {
         }
         if !step.action.is_filter() {
             self.labels.settle();
-            self.stages.push((index, fingerprint(&self.labels)));
+            self.stages.push(self.collisions.hash(self.labels.iter()));
         }
-    }
-
-    /// Returns the number of series that were not compared with all later series.
-    pub(super) const fn unchecked(&self) -> usize {
-        self.family.unchecked
     }
 
     /// Adds the effects on the current metric family to the counts of the rules.
     pub(super) fn close_family(&mut self) {
-        self.family.close(&mut self.by_rule, self.rules.keeps_names());
+        self.family.close(&mut self.by_rule);
+        if self.collisions.remembered() >= CARRIED_SERIES {
+            self.collisions.end_family();
+        }
     }
 }

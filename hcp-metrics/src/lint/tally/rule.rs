@@ -36,6 +36,10 @@ pub(in super::super) struct RuleTally {
     /// Histograms that lose the bucket `+Inf`, and keep other buckets.
     pub(in super::super) without_last_bucket: Families,
     pub(in super::super) collided: Families,
+    /// The families in `collided` that can be summed.
+    pub(in super::super) summable: BTreeSet<String>,
+    /// Families whose series get the name of a summed family.
+    pub(in super::super) renamed_into_sums: Families,
     /// Families with a series that fails the whole scrape.
     pub(in super::super) refused: Families,
     value: String,
@@ -58,15 +62,17 @@ pub(in super::super) struct Families {
     samples: u64,
     /// The names of the first families.
     examples: Vec<String>,
+    last: String,
 }
 
 impl Families {
     pub(super) fn add(&mut self, family: &str, samples: u64) {
         self.samples += samples;
         // The samples of a family follow each other.
-        if self.examples.last().is_some_and(|last| last == family) {
+        if self.last == family {
             return;
         }
+        family.clone_into(&mut self.last);
         self.count += 1;
         if self.examples.len() < MOST_FAMILIES {
             self.examples.push(family.to_owned());

@@ -168,7 +168,7 @@ impl Simulation {
             if total < last {
                 return Err(format!("{key:?} has fallen from {last} to {total}"));
             }
-            // Plain sums do not begin at zero, which alone would be no mistake.
+            // Plain sums need not begin at zero, so only a fall counts against them.
             let seen = self.ledger.total(&key);
             if !self.is_stateless && (total > seen || (self.is_exact && total < seen)) {
                 return Err(format!("{key:?} is {total}, but the scrapes have seen {seen}"));

@@ -91,11 +91,26 @@ const CHANGES: [[&str; 4]; 10] = [
     ["path", "(.+)", "route", "$1"],
 ];
 
+/// The limits, each with a range around what the payload needs.
+const LIMITS: [(&str, [u32; 2]); 7] = [
+    ("sample_limit", [8, 20]),
+    ("sample_limit", [14, 18]),
+    ("label_limit", [6, 9]),
+    ("label_name_length_limit", [8, 20]),
+    ("label_value_length_limit", [15, 20]),
+    ("target_limit", [1, 2]),
+    ("body_size_limit", [400, 700]),
+];
+
 pub(super) struct GeneratedJob {
     pub(super) name: String,
     /// The item of `scrape_configs`, without rules for samples.
     pub(super) plain: Value,
     pub(super) with_rules: Value,
+    /// The job before a change. `breaks` then judges only that change.
+    pub(super) base: Option<Value>,
+    /// The families that a proxy adds up, after it has applied the rules.
+    pub(super) sums: Option<&'static str>,
     /// A second job, which both servers have.
     pub(super) neighbour: Option<Value>,
     pub(super) remote_write: Option<Value>,
@@ -105,6 +120,27 @@ pub(super) struct GeneratedJob {
 }
 
 impl GeneratedJob {
+    /// Returns a job without rules and queries.
+    pub(super) fn plain(name: String, plain: Value) -> Self {
+        Self {
+            name,
+            with_rules: plain.clone(),
+            plain,
+            base: None,
+            sums: None,
+            neighbour: None,
+            remote_write: None,
+            has_known_labels: true,
+            queries: Vec::new(),
+        }
+    }
+
+    /// Returns `true` if the job or its base has a limit. A limit can be judged only with all series.
+    pub(super) fn has_limit(&self) -> bool {
+        let has = |job: &Value| LIMITS.iter().any(|(key, _)| !job[key].is_null());
+        has(&self.with_rules) || self.base.as_ref().is_some_and(has)
+    }
+
     pub(super) fn new(seed: u64, address: SocketAddr, receiver: &str) -> Self {
         let mut rng = Rng::with_seed(seed);
         let name = format!("j{seed}");
@@ -145,7 +181,57 @@ impl GeneratedJob {
             let rules = with_rules["relabel_configs"].as_array_mut().expect("a list");
             rules.insert(rng.usize(..=rules.len()), rule);
         }
-        Self { name, plain, with_rules, neighbour: None, remote_write, has_known_labels, queries }
+        let mut base = None;
+        if !is_remote {
+            if rng.u8(..4) == 0 {
+                limit(&mut rng, &mut with_rules);
+            }
+            if seed % 5 >= 3 {
+                base = Some(with_rules.clone());
+                change(&mut rng, &name, &mut with_rules);
+            }
+        }
+        Self {
+            with_rules,
+            base,
+            remote_write,
+            has_known_labels,
+            queries,
+            ..Self::plain(name, plain)
+        }
+    }
+}
+
+fn limit(rng: &mut Rng, job: &mut Value) {
+    let (key, [least, most]) = pick(rng, &LIMITS);
+    let amount = rng.u32(least..=most);
+    job[key] = if key == "body_size_limit" { format!("{amount}B").into() } else { amount.into() };
+}
+
+/// Changes a job as a commit would: a rule, a regex, a limit, or the targets.
+fn change(rng: &mut Rng, name: &str, job: &mut Value) {
+    let kind = rng.u8(..12);
+    let key = if kind >= 10 { "relabel_configs" } else { "metric_relabel_configs" };
+    let rules = job[key].as_array_mut().expect("a list");
+    let any = rng.usize(..rules.len());
+    match kind {
+        0..=4 => rules.insert(rng.usize(..=rules.len()), rule(rng, name, false)),
+        5 => drop(rules.remove(any)),
+        6 | 7 => {
+            let more =
+                pick(rng, &["go_info", "app_limit", "app_panics_total", "503", "unused", "/a"]);
+            rules[any]["regex"] =
+                format!("{}|{more}", rules[any]["regex"].as_str().expect("a regex")).into();
+        }
+        8 => limit(rng, job),
+        9 => job["honor_labels"] = (job["honor_labels"] == false).into(),
+        10 => {
+            rules.push(json!({ "action": "labeldrop", "regex": pick(rng, &["env", "namespace"]) }));
+        }
+        _ => {
+            let label = pick(rng, &["env", "namespace", "team", "job"]);
+            rules.push(json!({ "target_label": label, "replacement": "other" }));
+        }
     }
 }
 
@@ -181,6 +267,6 @@ fn rule(rng: &mut Rng, job: &str, is_remote: bool) -> Value {
     }
 }
 
-fn pick<T: Copy>(rng: &mut Rng, items: &[T]) -> T {
+pub(super) fn pick<T: Copy>(rng: &mut Rng, items: &[T]) -> T {
     items[rng.usize(..items.len())]
 }

@@ -1,23 +1,29 @@
 //! Real servers judge `breaks`: a query that is called safe has the same result with and without the rules.
 //!
-//! One server has no rules, one has the rules, and one receives remote write. A result is its values, with
-//! the labels that the query names.
+//! One server has no rules, one has the rules, one has their bases, and one receives remote write. A result is its
+//! values, with the labels that the query names. A change is safe if it keeps the result of its base, or only restores series.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
+use std::path::Path;
 use std::time::Duration;
 
 use hcp_core::input::Input;
 use hcp_metrics::LabelCompat;
-use hcp_metrics::exposition::{Format, samples};
+use hcp_metrics::exposition::{Format, Sums, samples};
 use hcp_metrics::files::RuleFiles;
+use hcp_metrics::proxy::{ProxyMetrics, ProxyService, serve};
 use hcp_metrics::sets::Component;
 use hcp_metrics::usage::{Breaks, Scrape, Usage};
 use hcp_testkit::Prometheus;
 use serde_json::{Value, json};
+use tokio::net::TcpListener;
+use tokio::task::JoinSet;
+use tokio_util::sync::CancellationToken;
 
 use super::fixture::{Exposition, Fixture};
 use super::generated_job::{GeneratedJob, HEALTHY, LATER};
-use super::{bench, known_harms, now};
+use super::{bench, known_harms, now, summed_job};
 
 const PATIENCE: Duration = Duration::from_secs(600);
 
@@ -32,61 +38,146 @@ async fn prometheus_judges_500_jobs() {
     judge(500).await;
 }
 
+/// The servers, by the jobs that they have.
+struct Servers {
+    plain: Prometheus,
+    ruled: Prometheus,
+    based: Prometheus,
+    receiver: Prometheus,
+}
+
 #[expect(clippy::print_stdout, reason = "shows the verdicts and the shares")]
 async fn judge(count: u64) {
     let fixture = Fixture::start().await;
-    fixture.show("metrics", Exposition::Text(format!("{LATER}{HEALTHY}").into()));
     let receiver = start(&json!({})).await;
     let harmful = known_harms::jobs(fixture.address, &receiver.url());
-    let generated: Vec<_> =
+    let mut generated: Vec<_> =
         (0..count).map(|seed| GeneratedJob::new(seed, fixture.address, &receiver.url())).collect();
+    generated.extend((0..count / 5).map(|seed| summed_job::job(seed, fixture.address)));
     let jobs: Vec<_> = generated.iter().chain(&harmful).collect();
-    let neighbours = || jobs.iter().filter_map(|job| job.neighbour.as_ref());
+    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
+    let proxy = listener.local_addr().expect("an address");
+    let config = summed_job::proxy(&jobs, fixture.address);
+    let service = ProxyService::new(config, ProxyMetrics::default()).expect("a configuration");
+    let _serving = JoinSet::from_iter([serve(listener, service, None, CancellationToken::new())]);
     let file = tempfile::NamedTempFile::new().expect("a file");
-    let recorded = [recording(""), json!({ "record": "evaluated", "expr": "time()" })];
-    std::fs::write(&file, json!({ "groups": [{ "name": "all", "rules": recorded }] }).to_string())
-        .expect("a file");
-    let path = file.path().to_string_lossy();
-    let plain =
-        start(&config(&path, jobs.iter().map(|job| &job.plain).chain(neighbours()), [])).await;
-    let remotes = jobs.iter().filter_map(|job| job.remote_write.as_ref());
-    let ruled =
-        start(&config(&path, jobs.iter().map(|job| &job.with_rules).chain(neighbours()), remotes))
-            .await;
-    let scrapes = jobs.iter().map(|job| &job.plain).chain(neighbours());
-    let targets = scrapes.map(|scrape| length(&scrape["static_configs"])).sum();
-    tokio::join!(settle(&plain, targets), settle(&ruled, targets));
-    tokio::time::timeout(PATIENCE, deliver(&ruled)).await.expect("remote write");
+    let servers = Servers::start(&jobs, &fixture, proxy, receiver, file.path()).await;
 
     let mut tally = BTreeMap::<_, usize>::new();
     for job in &jobs {
-        let server = if job.remote_write.is_some() { &receiver } else { &ruled };
         for query in &job.queries {
-            let is_same = result(&plain, query).await == result(server, query).await;
-            let breaks = verdict(job, query);
-            // Only the discovery knows which of its targets the rules drop.
-            let is_open = !job.has_known_labels && !breaks.for_targets.is_empty();
-            let passes = if is_open { breaks.is_strictly_safe() } else { breaks.is_safe() };
-            let outcome = match (passes, breaks.broken.is_empty(), is_same) {
+            let is_same = servers.keep_result(job, &summed_job::with_difference(query)).await;
+            let breaks = verdict(job, &summed_job::with_increase(query));
+            // Only the discovery knows its targets, and their labels.
+            let is_unchecked =
+                !breaks.for_targets.is_empty() || !breaks.unchecked_limits.is_empty();
+            let passes = breaks.is_safe() && (job.has_known_labels || !is_unchecked);
+            let is_broken = !breaks.broken.is_empty() || !breaks.failing_jobs.is_empty();
+            let outcome = match (passes, is_broken, is_same) {
                 (true, _, true) => "safe",
                 (true, _, false) => "missed",
-                (false, true, _) => "not decided",
-                (false, false, true) => "false alarm",
-                (false, false, false) => "broken",
+                (false, false, _) => "not decided",
+                (false, true, true) => "false alarm",
+                (false, true, false) => "broken",
             };
             if outcome != "safe" {
-                println!("{}", json!([outcome, is_same, query, shown(job), breaks.to_string()]));
+                let [new, old] = [Some(&job.with_rules), job.base.as_ref()];
+                println!(
+                    "{}",
+                    json!([outcome, is_same, query, job.sums, new, old, breaks.to_string()])
+                );
             }
             let is_harmful = harmful.iter().any(|one| one.name == job.name);
             assert!(!(is_harmful && is_same), "the servers show no harm in {}", job.name);
-            *tally.entry((job.has_known_labels, outcome)).or_default() += 1;
+            *tally.entry((kind(job), outcome)).or_default() += 1;
         }
     }
-    println!("queries by (all labels are known, outcome): {tally:?}");
+    println!("queries by the kind of job and the outcome: {tally:?}");
     assert!(tally.keys().all(|(_, outcome)| *outcome != "missed"));
-    let [safe, broken, open, wrong] = ["safe", "broken", "not decided", "false alarm"]
-        .map(|outcome| tally.get(&(true, outcome)).copied().unwrap_or(0));
-    assert!(broken > safe / 10 && 10 * (open + wrong) < safe + broken + open + wrong);
+    // A verdict is of no use if it seldom says "safe".
+    for (kind, one_in) in [("rules", 10), ("limits", 5), ("change", 5), ("sums", 5)] {
+        let [safe, broken, open, wrong] = ["safe", "broken", "not decided", "false alarm"]
+            .map(|outcome| tally.get(&(kind, outcome)).copied().unwrap_or(0));
+        assert!(
+            broken > safe / 10 && one_in * (open + wrong) < safe + broken + open + wrong,
+            "{kind}"
+        );
+    }
+}
+
+fn kind(job: &GeneratedJob) -> &'static str {
+    match job {
+        GeneratedJob { has_known_labels: false, .. } => "unknown labels",
+        GeneratedJob { sums: Some(_), .. } => "sums",
+        GeneratedJob { base: Some(_), .. } => "change",
+        _ if job.has_limit() => "limits",
+        _ => "rules",
+    }
+}
+
+impl Servers {
+    /// Returns when all servers have scraped the counters before and after their growth.
+    async fn start(
+        jobs: &[&GeneratedJob],
+        fixture: &Fixture,
+        proxy: SocketAddr,
+        receiver: Prometheus,
+        rule_file: &Path,
+    ) -> Self {
+        let counters = |steps| Exposition::Text(summed_job::payload(steps, true).into());
+        fixture.show("metrics", Exposition::Text(format!("{LATER}{HEALTHY}").into()));
+        fixture.show("counters", counters(0));
+        let recorded = [recording(""), json!({ "record": "evaluated", "expr": "time()" })];
+        let groups = json!({ "groups": [{ "name": "all", "rules": recorded }] });
+        std::fs::write(rule_file, groups.to_string()).expect("a file");
+
+        let neighbours = || jobs.iter().filter_map(|job| job.neighbour.clone());
+        let ruled = |job: &&GeneratedJob| match job.sums {
+            Some(_) => summed_job::through_proxy(job, proxy),
+            None => job.with_rules.clone(),
+        };
+        let run = async |scrapes: Vec<Value>, remotes: Vec<&Value>| {
+            let server = start(&config(&rule_file.to_string_lossy(), &scrapes, remotes)).await;
+            settle(&server, scrapes.iter().map(|scrape| length(&scrape["static_configs"])).sum())
+                .await;
+            server
+        };
+        let (plain, ruled, based) = tokio::join!(
+            run(jobs.iter().map(|job| job.plain.clone()).chain(neighbours()).collect(), Vec::new()),
+            run(
+                jobs.iter().map(ruled).chain(neighbours()).collect(),
+                jobs.iter().filter_map(|job| job.remote_write.as_ref()).collect()
+            ),
+            run(jobs.iter().filter_map(|job| job.base.clone()).collect(), Vec::new()),
+        );
+        fixture.show("counters", counters(1));
+        let grown = format!("min(timestamp(up{{job=~'s[0-9]+'}})) > {}", now() + 1);
+        for server in [&plain, &ruled] {
+            server.wait_for(&grown, PATIENCE, |found| !found.is_empty()).await.expect("scrapes");
+        }
+        tokio::time::timeout(PATIENCE, deliver(&ruled)).await.expect("remote write");
+        Self { plain, ruled, based, receiver }
+    }
+
+    /// Returns `true` if the rules, or their change, do not make the result of a query worse.
+    async fn keep_result(&self, job: &GeneratedJob, query: &str) -> bool {
+        let server = if job.remote_write.is_some() { &self.receiver } else { &self.ruled };
+        let new = result(server, query).await;
+        let is_whole = new == result(&self.plain, query).await;
+        if job.base.is_none() {
+            return is_whole;
+        }
+        if is_whole || new == result(&self.based, query).await {
+            return true;
+        }
+        // A change can also restore some series, and lose none.
+        let stored = async |server: &Prometheus| {
+            let all = format!("{{case='{}',__name__!~'scrape_.*|job:.*'}} != 0", job.name);
+            let series = server.query(&all).await.expect("an answer").into_iter();
+            series.map(|one| (one.labels, one.samples[0].1.clone())).collect::<BTreeSet<_>>()
+        };
+        stored(&self.based).await.is_subset(&stored(&self.ruled).await)
+    }
 }
 
 fn recording(matcher: &str) -> Value {
@@ -107,13 +198,14 @@ fn config<'a>(
 }
 
 /// Returns the configuration that `breaks` gets.
-fn shown(job: &GeneratedJob) -> Value {
-    let mut scrape = job.with_rules.clone();
+fn shown(job: &GeneratedJob, scrape: &Value) -> RuleFiles {
+    let mut scrape = scrape.clone();
     if !job.has_known_labels {
         scrape["static_configs"] = json!([]);
         scrape["file_sd_configs"] = json!([{ "files": ["targets.json"] }]);
     }
-    config("rules.yml", job.neighbour.iter().chain([&scrape]), &job.remote_write)
+    let config = config("rules.yml", job.neighbour.iter().chain([&scrape]), &job.remote_write);
+    RuleFiles::find_jobs(&Input::from_text(&config.to_string())).expect("rules")
 }
 
 fn verdict(job: &GeneratedJob, query: &str) -> Breaks {
@@ -121,10 +213,21 @@ fn verdict(job: &GeneratedJob, query: &str) -> Breaks {
     rules.extend(query.starts_with("job:").then(|| recording(&format!("case='{}'", job.name))));
     let usage =
         Usage::read(&Input::from_text(&json!({ "rules": rules }).to_string())).expect("queries");
-    let files = RuleFiles::find(&Input::from_text(&shown(job).to_string())).expect("rules");
-    let scrape = Scrape::parse_with(Component::Other, HEALTHY.as_bytes(), LabelCompat::Raw)
-        .expect("a payload");
-    usage.breaks_in(&files, &[scrape.with_name(&job.name)]).expect("a verdict")
+    let mut files = shown(job, &job.with_rules);
+    let mut payload = HEALTHY.to_owned();
+    if let Some(sums) = job.sums {
+        files.set_sums(&Sums::of(sums).expect("a regex"));
+        payload = summed_job::payload(0, false);
+    } else if job.has_limit() {
+        payload.insert_str(0, LATER);
+    }
+    let scrape = Scrape::parse_with(Component::Other, payload.as_bytes(), LabelCompat::Raw);
+    let scrapes = [scrape.expect("a payload").with_name(&job.name)];
+    let breaks = match &job.base {
+        Some(base) => usage.breaks_since(&shown(job, base), &files, &scrapes),
+        None => usage.breaks_in(&files, &scrapes),
+    };
+    breaks.expect("a verdict")
 }
 
 async fn start(config: &Value) -> Prometheus {

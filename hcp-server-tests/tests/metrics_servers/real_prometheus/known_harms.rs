@@ -44,13 +44,6 @@ fn without_rules(name: &str, metric: &str, address: SocketAddr) -> GeneratedJob 
         json!({ "targets": [address], "labels": labels })
     });
     let plain = json!({ "job_name": name, "static_configs": groups, "metric_relabel_configs": [] });
-    GeneratedJob {
-        name: name.to_owned(),
-        with_rules: plain.clone(),
-        plain,
-        neighbour: None,
-        remote_write: None,
-        has_known_labels: true,
-        queries: vec![format!("sum({metric}{{case='{name}'}})")],
-    }
+    let queries = vec![format!("sum({metric}{{case='{name}'}})")];
+    GeneratedJob { queries, ..GeneratedJob::plain(name.to_owned(), plain) }
 }

@@ -65,10 +65,13 @@ async fn judge(seeds: u64) {
                 changing.change();
             }
             changing.grow();
-            let fails = (2..STATES - 2).contains(&state) && rng.u8(..15) == 0;
+            // A restart loses the growth since the last good scrape: 2 % for each state.
+            let restart = 10 + seed;
+            let is_near_restart = (restart - 1..=restart).contains(&u64::from(state));
+            let fails = (2..STATES - 2).contains(&state) && rng.u8(..15) == 0 && !is_near_restart;
             failing += u64::from(fails);
             show(&fixture, seed, (!fails).then_some(changing), state);
-            if u64::from(state) == 10 + seed {
+            if u64::from(state) == restart {
                 // Without its target, the endpoint loses its memory, as in a restart.
                 for targets in [Vec::new(), vec![target(seed)]] {
                     proxy.set_targets(&seed.to_string(), targets).expect("a component");
