@@ -1,16 +1,15 @@
 //! Reads the series that a running Prometheus stores for one job.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
-use hcp_metrics::LabelCompat;
-use hcp_metrics::sets::Component;
-use hcp_metrics::usage::Scrape;
-use serde_json::{Map, Value};
+use hcp_metrics::Labels;
+use hcp_metrics::usage::{Scrape, SeriesGroup, Usage};
+use serde_json::Value;
 
 use super::{PrometheusApi, PrometheusError};
 
-/// The series of a job that come from Prometheus itself, or from recording rules.
-const OWN_SERIES: &str = "up|scrape_.*|ALERTS|ALERTS_FOR_STATE|.*:.*";
+/// The series of a job that come from Prometheus itself.
+const OWN_SERIES: &str = "up|scrape_.*|ALERTS|ALERTS_FOR_STATE";
 
 impl PrometheusApi {
     /// Reads the present series of a job, from all of its targets. They have passed the job's present relabel rules.
@@ -20,53 +19,117 @@ impl PrometheusApi {
     /// # Errors
     /// [`PrometheusError`] if a request fails, or if the job has no series.
     pub async fn job(&self, name: &str) -> Result<Scrape, PrometheusError> {
-        let failed = |cause| PrometheusError::Request {
-            url: format!("the series of the job {name}"),
-            cause,
-        };
-        let query = format!("{{job={},__name__!~\"{OWN_SERIES}\"}}", quoted(name));
-        let encoded: Vec<_> = query.bytes().map(|byte| format!("%{byte:02X}")).collect();
-        let answer = self.json("v1/query", &format!("query={}", encoded.concat()), false).await?;
-        let Some(rows) = answer["data"]["result"].as_array().filter(|rows| !rows.is_empty()) else {
-            let jobs = self.json("v1/label/job/values", "", true).await?;
-            return Err(failed(format!(
-                "there are none; check that its targets are up, and that it is one of {}",
-                jobs["data"]
-            )));
-        };
+        self.read_job(name, None).await
+    }
+
+    /// Does the same as [`Self::job`], but reads only the labels that [`Usage::smallest_set`] needs.
+    /// Prometheus counts the series, so this also suits a job with millions of series.
+    ///
+    /// # Errors
+    /// The same as for [`Self::job`].
+    pub async fn job_for(&self, name: &str, usage: &Usage) -> Result<Scrape, PrometheusError> {
+        self.read_job(name, Some(usage)).await
+    }
+
+    async fn read_job(&self, job: &str, usage: Option<&Usage>) -> Result<Scrape, PrometheusError> {
+        let of_job = format!("job={}", quoted(job));
+        let all = format!("count by (__name__, job) ({{{of_job},__name__!~\"{OWN_SERIES}\"}})");
+        let mut metrics = self.groups(job, &all).await?;
+        let recorded = self.recorded_names().await?;
+        metrics.retain(|metric| !recorded.contains(name_of(metric)));
+        if metrics.is_empty() {
+            let jobs = &self.json("v1/label/job/values", "", true).await?["data"];
+            let remedy = format!("check that its targets are up, and that it is one of {jobs}");
+            return Err(failed(job, format!("there are none; {remedy}")));
+        }
         let metadata = self.json("v1/metadata", "", true).await?;
-        let text = exposition(rows, &metadata["data"]);
-        let scrape = Scrape::parse_with(Component::Other, text.as_bytes(), LabelCompat::Raw);
-        Ok(scrape.map_err(|error| failed(error.to_string()))?.with_name(name))
+        let mut groups = Vec::new();
+        for metric in metrics {
+            let name = name_of(&metric).to_owned();
+            let selector = format!("{{{of_job},__name__={}}}", quoted(&name));
+            let mut own = match usage.map(|usage| grouping(&usage.matched_labels(&name))) {
+                Some(labels) if labels.is_empty() => vec![metric],
+                Some(labels) => {
+                    self.groups(job, &format!("count by (job{labels}) ({selector})")).await?
+                }
+                None => self.groups(job, &format!("count without () ({selector})")).await?,
+            };
+            for group in &mut own {
+                group.labels.set("__name__", &name);
+                family(&name, &metadata["data"]).clone_into(&mut group.family);
+            }
+            groups.append(&mut own);
+        }
+        Ok(Scrape::from_groups(groups).with_name(job))
     }
-}
 
-/// Writes series in the text format. The `TYPE` lines only say which series form a family.
-fn exposition(rows: &[Value], metadata: &Value) -> String {
-    let mut families = BTreeMap::new();
-    for labels in rows.iter().filter_map(|row| row["metric"].as_object()) {
-        let name = labels.get("__name__").and_then(Value::as_str).unwrap_or_default();
-        let stem = ["_bucket", "_sum", "_count"].iter().find_map(|end| name.strip_suffix(end));
-        let has_parts = |stem: &&str| {
-            matches!(metadata[*stem][0]["type"].as_str(), Some("histogram" | "summary"))
-        };
-        let family = stem.filter(has_parts).unwrap_or(name);
-        let kind = if has_parts(&family) { "histogram" } else { "untyped" };
-        let text =
-            families.entry(family).or_insert_with(|| format!("# TYPE {} {kind}\n", quoted(family)));
-        text.push_str(&line(name, labels));
-    }
-    families.into_values().collect()
-}
-
-fn line(name: &str, labels: &Map<String, Value>) -> String {
-    let own = labels.iter().filter(|(label, _)| *label != "__name__");
-    let pairs: Vec<_> = own
-        .map(|(label, value)| {
-            format!(",{}={}", quoted(label), quoted(value.as_str().unwrap_or_default()))
+    /// Returns the result of a query with `count`.
+    async fn groups(&self, job: &str, query: &str) -> Result<Vec<SeriesGroup>, PrometheusError> {
+        let encoded: Vec<_> = query.bytes().map(|byte| format!("%{byte:02X}")).collect();
+        let answer =
+            match self.json("v1/query", &format!("query={}", encoded.concat()), false).await {
+                Ok(answer) => answer,
+                // The URL of the request is unreadable.
+                Err(PrometheusError::Request { cause, .. }) => {
+                    let remedy = "or save the /metrics of one target, and give it as the payload";
+                    return Err(failed(
+                        job,
+                        format!("the query {query} has failed: {cause}; {remedy}"),
+                    ));
+                }
+                Err(error) => return Err(error),
+            };
+        let rows = answer["data"]["result"].as_array().into_iter().flatten();
+        let groups = rows.map(group).collect::<Option<_>>();
+        groups.ok_or_else(|| {
+            failed(job, "the answer is not that of Prometheus; check the URL".into())
         })
-        .collect();
-    format!("{{{}{}}} 0\n", quoted(name), pairs.concat())
+    }
+
+    /// Returns the names that the recording rules of this server write.
+    async fn recorded_names(&self) -> Result<BTreeSet<String>, PrometheusError> {
+        let answer = self.json("v1/rules", "type=record", true).await?;
+        let groups = answer["data"]["groups"].as_array().into_iter().flatten();
+        let rules = groups.filter_map(|group| group["rules"].as_array()).flatten();
+        let recording = rules.filter(|rule| rule["type"] == "recording");
+        Ok(recording.filter_map(|rule| rule["name"].as_str()).map(str::to_owned).collect())
+    }
+}
+
+fn failed(job: &str, cause: String) -> PrometheusError {
+    PrometheusError::Request { url: format!("the series of the job {job}"), cause }
+}
+
+fn group(row: &Value) -> Option<SeriesGroup> {
+    let labels = row["metric"].as_object()?.iter();
+    let mut group = SeriesGroup::default();
+    group.labels =
+        labels.map(|(name, value)| Some((name, value.as_str()?))).collect::<Option<Labels>>()?;
+    group.series = row["value"][1].as_str()?.parse().ok()?;
+    Some(group)
+}
+
+fn name_of(group: &SeriesGroup) -> &str {
+    group.labels.get("__name__").unwrap_or_default()
+}
+
+/// Writes a comma and a name for each label but `job`. A derived rule tests no label with a UTF-8 name.
+fn grouping(labels: &BTreeSet<&str>) -> String {
+    let is_plain =
+        |label: &str| label.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
+    labels
+        .iter()
+        .filter(|label| **label != "job" && is_plain(label))
+        .flat_map(|label| [",", label])
+        .collect()
+}
+
+/// Returns the name of the histogram or the summary that has this metric, or else the metric's name.
+fn family<'a>(name: &'a str, metadata: &Value) -> &'a str {
+    let stem = ["_bucket", "_sum", "_count"].iter().find_map(|end| name.strip_suffix(end));
+    let has_parts =
+        |stem: &&str| matches!(metadata[*stem][0]["type"].as_str(), Some("histogram" | "summary"));
+    stem.filter(has_parts).unwrap_or(name)
 }
 
 fn quoted(text: &str) -> String {
