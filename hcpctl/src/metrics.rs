@@ -1,39 +1,29 @@
 //! `hcpctl metrics`
 
+mod breaks;
 mod derive;
+mod filter;
 mod needs;
 mod proxy;
 mod rules;
 
-use std::io;
-use std::path::{Path, PathBuf};
-
 use anyhow::Result;
-use hcp_metrics::exposition::FilterOptions;
 use hcp_metrics::files::{Payload, RuleFiles};
 
+use self::breaks::Breaks;
 use self::derive::Derive;
-use self::needs::{Answer, Needs};
+use self::filter::Filter;
 use self::proxy::Proxy;
-use self::rules::{Labels, OneList, Rules, TargetLabels};
+use self::rules::{Labels, OneList, Rules, SumFlag, TargetLabels, with_sums};
 use crate::cluster::Kube;
 use crate::dashboard::Dashboard;
 use crate::exit::{Exit, Strictness};
-use crate::output::{Output, lines, note, print};
+use crate::output::{Output, note, print};
 
 #[derive(clap::Subcommand)]
 pub(crate) enum Command {
-    /// Filter a saved /metrics, and show what each rule drops
-    Filter {
-        #[command(flatten)]
-        rules: OneList,
-        /// The saved /metrics; it may be packed with gzip
-        payload: PathBuf,
-        /// The file for the remaining lines, or -
-        out: PathBuf,
-        #[command(flatten)]
-        labels: Labels,
-    },
+    /// Filter a saved /metrics, and show what each rule drops and the largest families
+    Filter(Filter),
     /// Show what each rule does to one series
     Explain {
         #[command(flatten)]
@@ -53,21 +43,12 @@ pub(crate) enum Command {
         #[command(flatten)]
         target: TargetLabels,
         #[command(flatten)]
+        sum: SumFlag,
+        #[command(flatten)]
         strictness: Strictness,
     },
     /// List the alerts, recording rules and dashboards that rules break
-    #[command(mut_arg("strict", |flag| flag.help("Exit with 1 after a warning, or if a query about another exporter or target was not checked")))]
-    Breaks {
-        #[command(flatten)]
-        rules: Rules,
-        #[command(flatten)]
-        needs: Needs,
-        /// Print each query, instead of one for each rule and metric
-        #[arg(long)]
-        all: bool,
-        #[command(flatten)]
-        strictness: Strictness,
-    },
+    Breaks(Breaks),
     /// Print rules that keep only what your queries need
     Derive(Derive),
     /// Serve the metrics of one target, filtered by rules
@@ -82,26 +63,15 @@ impl Command {
             Self::Dashboard(dashboard) => dashboard.run(kube, output).await,
             Self::Derive(derive) => derive.run(kube, output).await,
             Self::Proxy(proxy) => proxy.run(output).await,
-            Self::Filter { rules, payload, out, labels } => {
-                let list = rules.read()?;
-                let payload = Payload::open(payload)?;
-                let options = FilterOptions::default().with_compat(labels.compat());
-                if out == Path::new("-") {
-                    output.only_text()?;
-                    let options = options.with_target_labels(list.target_labels()?);
-                    note(payload.filter(list.compile()?, options, io::stdout().lock())?);
-                } else {
-                    output.show(&list.filter_to_file(&payload, options, out)?)?;
-                }
-                Ok(Exit::Done)
-            }
+            Self::Filter(filter) => filter.run(output),
+            Self::Breaks(breaks) => breaks.run(kube, output).await,
             Self::Explain { rules, series, labels } => {
                 output.only_text()?;
-                print(rules.read()?.explain(&series, labels.compat())?)?;
+                print(rules.read(None)?.explain(&series, labels.compat())?)?;
                 Ok(Exit::Done)
             }
-            Self::Lint { rules, payload, target, strictness } => {
-                let rules = target.give(rules.read(RuleFiles::find_sre)?)?;
+            Self::Lint { rules, payload, target, sum, strictness } => {
+                let rules = with_sums(target.give(rules.read(RuleFiles::find_sre)?)?, sum.sums()?);
                 let mut opened = Vec::new();
                 for text in &payload {
                     let (list, file) = text.split_once('=').unzip();
@@ -113,20 +83,6 @@ impl Command {
                 output.show(&report)?;
                 note(format!("findings: {}", report.findings.len()));
                 Ok(strictness.judge(report.worst()))
-            }
-            Self::Breaks { rules, needs, all, strictness } => {
-                let rules = rules.read(RuleFiles::find)?;
-                let (usage, scrapes, live) = needs.read(kube, &[]).await?;
-                let breaks = usage.breaks_in(&rules, &scrapes)?;
-                let text = if all { breaks.to_string() } else { breaks.summary().to_string() };
-                let text = text + &lines(&live.unfetched);
-                output.either(text, &Answer { result: &breaks, live: &live })?;
-                live.metrics_set.iter().for_each(note);
-                Ok(if live.unfetched.is_empty() {
-                    strictness.judge(breaks.worst())
-                } else {
-                    Exit::Refused
-                })
             }
         }
     }

@@ -107,7 +107,7 @@ impl Needs {
         }
         if let Some(url) = &self.prometheus {
             for job in jobs {
-                scrapes.push(self.login.api(url)?.job(job).await?);
+                scrapes.push(self.login.api(url)?.job_for(job, &usage).await?);
             }
         }
         if scrapes.is_empty() {

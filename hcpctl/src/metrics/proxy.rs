@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use anyhow::Result;
-use hcp_metrics::exposition::{Format, OnMalformed};
+use hcp_metrics::exposition::{Format, OnMalformed, Sums};
 use hcp_metrics::files::RuleList;
 use hcp_metrics::http::header::{CONTENT_TYPE, HeaderValue};
 use hcp_metrics::http::{Method, Response};
@@ -19,7 +19,7 @@ use hcp_metrics::proxy::{Endpoint, ProxyConfig, ProxyMetrics, ProxyService, Targ
 use self::limits::LimitFlags;
 use self::reload::RuleReloader;
 use self::target::TargetFlags;
-use super::rules::{Labels, OneList};
+use super::rules::{Labels, OneList, SumFlag};
 use crate::exit::Exit;
 use crate::output::{Output, note};
 use crate::service::{self, Service};
@@ -44,6 +44,8 @@ pub(crate) struct Proxy {
 struct FilterFlags {
     #[command(flatten)]
     rules: OneList,
+    #[command(flatten)]
+    sum: SumFlag,
     /// Forward this query parameter, such as `collect[]`; others are refused; can be repeated
     #[arg(long, value_name = "NAME")]
     parameter: Vec<String>,
@@ -68,7 +70,8 @@ impl Proxy {
             Ok(target) => target,
             Err(error) => return self.filter.list().and(Err(error)),
         };
-        let load = move || self.filter.endpoint(target.clone());
+        let sums = self.filter.sum.sums()?.map(|sums| self.limits.for_sums(sums));
+        let load = move || self.filter.endpoint(target.clone(), sums.clone());
         let rules = Arc::new(RuleReloader::new(&files, load, own)?);
         let reloader = Arc::clone(&rules);
         let config = ProxyConfig::default()
@@ -93,7 +96,7 @@ impl Proxy {
 
 impl FilterFlags {
     fn list(&self) -> Result<RuleList> {
-        let list = self.rules.read()?;
+        let list = self.rules.read(None)?;
         if let Some(name) = list.ambiguous_label()? {
             return Err(Exit::Usage.because(format!(
                 "the targets of the job differ in the label {name}, which the rules use; give the value for this target with --target-label {name}=VALUE"
@@ -103,7 +106,7 @@ impl FilterFlags {
     }
 
     /// Reads the rules, and gives the target the labels that they need.
-    fn endpoint(&self, mut target: Target) -> Result<Endpoint> {
+    fn endpoint(&self, mut target: Target, sums: Option<Sums>) -> Result<Endpoint> {
         let list = self.list()?;
         let changed = list.changed_labels()?;
         for name in &changed {
@@ -126,6 +129,9 @@ impl FilterFlags {
             .with_parameters(&self.parameter);
         if self.labels.prometheus2 {
             endpoint = endpoint.with_fallback(Format::Text);
+        }
+        if let Some(sums) = sums {
+            endpoint = endpoint.with_sums(sums);
         }
         if self.skip_malformed {
             endpoint = endpoint.with_on_malformed(OnMalformed::Skip);

@@ -5,9 +5,11 @@ use std::path::PathBuf;
 use anyhow::Result;
 use hcp::core::input::Input;
 use hcp_metrics::LabelCompat;
+use hcp_metrics::exposition::Sums;
 use hcp_metrics::files::{FileError, RuleFiles, RuleList};
 
 use crate::check::note_passed_over;
+use crate::exit::Exit;
 use crate::output::note;
 
 #[derive(clap::Args)]
@@ -26,6 +28,13 @@ pub(crate) struct OneList {
     list: Option<String>,
     #[command(flatten)]
     target: TargetLabels,
+}
+
+#[derive(clap::Args)]
+pub(crate) struct SumFlag {
+    /// Add up the series of these counters or histograms that the rules make equal: a name or a regex; can be repeated
+    #[arg(long, value_name = "FAMILY")]
+    sum: Vec<String>,
 }
 
 #[derive(clap::Args)]
@@ -55,12 +64,13 @@ impl Rules {
         &self,
         find: fn(&Input) -> Result<RuleFiles, FileError>,
     ) -> Result<RuleFiles> {
-        let mut rules = find(&Input::read(&self.filename)?)?;
-        for path in &self.filename {
-            rules.note_unsupported(path);
-        }
-        note_passed_over("there are no relabel rules", &rules.passed_over);
-        Ok(rules)
+        read(&self.filename, find)
+    }
+}
+
+impl SumFlag {
+    pub(super) fn sums(&self) -> Result<Option<Sums>> {
+        sums(&self.sum)
     }
 }
 
@@ -69,8 +79,8 @@ impl OneList {
         &self.rules.filename
     }
 
-    pub(super) fn read(&self) -> Result<RuleList> {
-        let files = self.target.give(self.rules.read(RuleFiles::find)?)?;
+    pub(super) fn read(&self, sums: Option<Sums>) -> Result<RuleList> {
+        let files = with_sums(self.target.give(self.rules.read(RuleFiles::find)?)?, sums);
         let list = files.select(self.list.as_deref())?;
         files.caveats(list)?.iter().for_each(note);
         Ok(list.clone())
@@ -97,6 +107,33 @@ impl Labels {
     pub(super) const fn compat(&self) -> LabelCompat {
         if self.prometheus2 { LabelCompat::Raw } else { LabelCompat::Prometheus3 }
     }
+}
+
+pub(super) fn read(
+    paths: &[PathBuf],
+    find: fn(&Input) -> Result<RuleFiles, FileError>,
+) -> Result<RuleFiles> {
+    let mut rules = find(&Input::read(paths)?)?;
+    for path in paths {
+        rules.note_unsupported(path);
+    }
+    note_passed_over("there are no relabel rules", &rules.passed_over);
+    Ok(rules)
+}
+
+pub(super) fn sums(families: &[String]) -> Result<Option<Sums>> {
+    if families.is_empty() {
+        return Ok(None);
+    }
+    let sums = Sums::of(&families.join("|"));
+    Ok(Some(sums.map_err(|error| Exit::Usage.because(error.to_string()))?))
+}
+
+pub(super) fn with_sums(mut files: RuleFiles, sums: Option<Sums>) -> RuleFiles {
+    if let Some(sums) = sums {
+        files.set_sums(&sums);
+    }
+    files
 }
 
 fn target_label(text: &str) -> Result<TargetLabel, &'static str> {

@@ -32,6 +32,7 @@ fn target() -> String {
                 }
                 "/login" => format!("login{{as=\"{}\"}} 1\n", header("authorization: ").unwrap()),
                 "/malformed" => "a 1\nb{ 2\nc 3\n".to_owned(),
+                "/counter" => "# TYPE c counter\nc{a=\"1\"} 1\nc{a=\"2\"} 1\n".to_owned(),
                 // This target never answers.
                 "/silent" => {
                     std::mem::forget(stream);
@@ -90,6 +91,7 @@ async fn the_message_of_each_limit_names_its_flag() {
         ("metrics", "--limit-kept-bytes", "10"),
         ("metrics", "--limit-line-bytes", "10"),
         ("metrics", "--limit-header-bytes", "1000"),
+        ("counter", "--limit-sum-inputs", "1 --sum c"),
     ] {
         let proxy = proxy(&mut hosts, &format!("{url}/{path} {flag} {value}")).await;
         assert!(proxy.get("/metrics").contains(" 502 "), "{flag}");
@@ -100,6 +102,14 @@ async fn the_message_of_each_limit_names_its_flag() {
     write!(first, "GET /metrics HTTP/1.0\r\n\r\n").unwrap();
     proxy.wait_for("/-/metrics", |text| text.contains("scrapes_in_flight 1")).await;
     assert!(proxy.get("/metrics").ends_with("or raise --limit-concurrent-scrapes\n"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_higher_limit_lets_the_totals_begin_at_zero() {
+    let mut hosts = Hosts::new();
+    let flags = "--sum c --limit-sum-inputs 2";
+    let proxy = proxy(&mut hosts, &format!("{}/counter {flags}", target())).await;
+    assert!(proxy.get("/metrics").ends_with("c{a=\"1\"} 0\nc{a=\"2\"} 0\n"));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -136,6 +136,57 @@ fn metrics_work_for_any_job() {
 }
 
 #[test]
+fn metrics_take_sums_a_base_and_the_limits_of_a_job() {
+    let payload = "# TYPE calls counter\ncalls{path=\"a\"} 1\ncalls{path=\"b\"} 2\ngo_threads 9\n";
+    let no_path = "{action: labeldrop, regex: path}";
+    let job = |limit, rules: &str| {
+        format!("[{{job_name: j, sample_limit: {limit}, metric_relabel_configs: [{rules}]}}]")
+    };
+    let breaks =
+        |flags| format!("metrics breaks --strict --queries q.yaml --payload j=all.prom {flags}");
+    run(
+        &[
+            ("all.prom", payload),
+            ("r.yaml", &format!("[{no_path}]")),
+            ("old.yaml", &job(3, no_path)),
+            (
+                "new.yaml",
+                &job(
+                    3,
+                    &format!(
+                        "{no_path}, {{action: drop, source_labels: [__name__], regex: go_.*}}"
+                    ),
+                ),
+            ),
+            ("small.yaml", &job(2, "")),
+            ("bare.yaml", "[{job_name: j}]"),
+            ("q.yaml", "rules: [{alert: Busy, expr: 'sum(rate(calls[5m])) > 5'}]"),
+        ],
+        &[
+            ("metrics lint -f r.yaml --payload all.prom --strict", 1, "with --sum calls"),
+            (
+                "metrics lint -f r.yaml --payload all.prom --strict --sum calls",
+                0,
+                "sums-need-proxy",
+            ),
+            ("metrics lint -f r.yaml --payload all.prom --sum go_.*", 1, "cannot-sum"),
+            ("metrics lint -f r.yaml --sum (", 2, "write a regular expression"),
+            ("metrics filter -f r.yaml all.prom - --sum x --sum calls", 0, "\ncalls 3\n"),
+            ("metrics filter -f r.yaml all.prom out", 0, "families:\n         2  calls\n"),
+            ("metrics filter -f r.yaml all.prom out -o json", 0, "largest_families"),
+            ("metrics filter -f small.yaml all.prom out", 0, "sample_limit is 2"),
+            (&breaks("-f old.yaml"), 1, "makes identical"),
+            (&breaks("-f old.yaml --sum calls"), 0, "affected: 0"),
+            (&breaks("-f new.yaml --base old.yaml"), 0, "affected: 0"),
+            (&breaks("-f new.yaml --base bare.yaml"), 1, "makes identical"),
+            (&breaks("-f new.yaml --base old.yaml --base-sum calls"), 1, "makes identical"),
+            (&breaks("-f small.yaml"), 1, "raise the limit"),
+            (&breaks("-f bare.yaml"), 0, "affected: 0"),
+        ],
+    );
+}
+
+#[test]
 fn metrics_explain_and_proxy_see_a_series_as_prometheus_does() {
     let rule = "{action: drop, source_labels: [instance, le], regex: 'a:1;3?'}";
     let job = format!(

@@ -3,9 +3,10 @@
 use std::num::{NonZeroU64, NonZeroUsize};
 use std::time::Duration;
 
+use hcp_metrics::exposition::Sums;
 use hcp_metrics::proxy::Limits;
 
-/// Each flag has the name of its field in [`Limits`]. Large and slow targets are the reason for
+/// Each flag has the name of its field in [`Limits`], apart from the limit of the sums. Large and slow targets are the reason for
 /// this proxy, so the first three defaults are higher than the library's.
 #[derive(clap::Args)]
 #[command(next_help_heading = "Limits")]
@@ -25,6 +26,9 @@ pub(super) struct LimitFlags {
     /// The longest line of the target
     #[arg(long = "limit-line-bytes", value_name = "BYTES", default_value = "1048576")]
     line_bytes: NonZeroUsize,
+    /// The most input series that --sum remembers
+    #[arg(long = "limit-sum-inputs", value_name = "N", default_value = "1000000")]
+    sum_inputs: NonZeroUsize,
     /// The size of all headers of a request or a response
     #[arg(long = "limit-header-bytes", value_name = "BYTES", default_value = "65536")]
     header_bytes: NonZeroUsize,
@@ -40,6 +44,10 @@ pub(super) struct LimitFlags {
 }
 
 impl LimitFlags {
+    pub(super) fn for_sums(&self, sums: Sums) -> Sums {
+        sums.with_max_inputs(self.sum_inputs.get())
+    }
+
     pub(super) fn limits(&self) -> Limits {
         let mut limits = Limits::default();
         limits.flag_prefix = Some("--limit-");

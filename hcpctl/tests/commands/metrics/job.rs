@@ -70,3 +70,36 @@ async fn the_derived_rules_of_a_federation_keep_the_series_of_other_jobs() {
     assert_eq!(after.query("lag").await.unwrap().len(), 1);
     assert_eq!(after.query("unused").await.unwrap().len(), 0);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn prometheus_counts_the_series_of_a_job_without_its_own_records() {
+    let program = PrometheusProgram::find(2).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let start = async |name: &str, rules: &[&str], jobs: &str| {
+        let file = directory.path().join(name);
+        let groups = format!("groups: [{{name: a, rules: [{}]}}]", rules.join(", "));
+        std::fs::write(&file, groups).unwrap();
+        let global = "global: {scrape_interval: 2s, evaluation_interval: 1s}";
+        let config = format!("{global}\nrule_files: [{}]\n{jobs}", file.display());
+        Prometheus::start(&program, &config).await.unwrap()
+    };
+    let exposed = [
+        "{record: 'vllm:calls', expr: '1', labels: {code: '200', path: a}}",
+        "{record: 'vllm:calls', expr: '1', labels: {code: '500', path: a}}",
+        "{record: 'vllm:calls', expr: '1', labels: {code: '500', path: b}}",
+        "{record: 'vllm:unused', expr: '1'}",
+    ];
+    let exporter = start("exporter", &exposed, "").await;
+    let jobs = format!(
+        "scrape_configs: [{{job_name: llm, metrics_path: /federate, \
+         params: {{'match[]': ['vllm:calls', 'vllm:unused']}}, static_configs: [{{targets: ['{}']}}]}}]",
+        exporter.url().replace("http://", "")
+    );
+    let recorded = r#"{record: 'job:errors', expr: 'sum by (job) (vllm:calls{code="500"})'}"#;
+    let server = start("server", &[recorded], &jobs).await;
+    let is_ready = "scrape_samples_scraped == 4 and on (job) job:errors";
+    server.wait_for(is_ready, PATIENCE, |found| found.len() == 1).await.unwrap();
+    let line = format!("metrics derive --prometheus {} --job llm", server.url());
+    let (_, notes) = ends(&mut hcpctl(&line), 0);
+    assert!(notes.contains("keeps 2 of 4 series") && notes.contains("vllm:unused"), "{notes}");
+}

@@ -1,0 +1,63 @@
+//! `hcpctl metrics breaks`
+
+use std::path::PathBuf;
+
+use anyhow::Result;
+use hcp_metrics::files::RuleFiles;
+
+use super::needs::{Answer, Needs};
+use super::rules::{self, Rules, SumFlag, with_sums};
+use crate::cluster::Kube;
+use crate::exit::{Exit, Strictness};
+use crate::output::{Output, lines, note};
+
+#[derive(clap::Args)]
+#[command(mut_arg("strict", |flag| flag.help("Exit with 1 after a warning, or if a query about another exporter or target was not checked")))]
+pub(crate) struct Breaks {
+    #[command(flatten)]
+    rules: Rules,
+    /// The present rules: a file or a directory; only new losses count; can be repeated
+    #[arg(long, value_name = "FILE")]
+    base: Vec<PathBuf>,
+    #[command(flatten)]
+    sum: SumFlag,
+    /// The present value of --sum; can be repeated
+    #[arg(long, value_name = "FAMILY", requires = "base")]
+    base_sum: Vec<String>,
+    #[command(flatten)]
+    needs: Needs,
+    /// Print each query, instead of one for each rule and metric
+    #[arg(long)]
+    all: bool,
+    #[command(flatten)]
+    strictness: Strictness,
+}
+
+impl Breaks {
+    pub(super) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+        let files = with_sums(self.rules.read(RuleFiles::find_jobs)?, self.sum.sums()?);
+        let base = self.base()?;
+        let (usage, scrapes, live) = self.needs.read(kube, &[]).await?;
+        let breaks = match &base {
+            Some(base) => usage.breaks_since(base, &files, &scrapes)?,
+            None => usage.breaks_in(&files, &scrapes)?,
+        };
+        let text = if self.all { breaks.to_string() } else { breaks.summary().to_string() };
+        let text = text + &lines(&live.unfetched);
+        output.either(text, &Answer { result: &breaks, live: &live })?;
+        live.metrics_set.iter().for_each(note);
+        if live.unfetched.is_empty() {
+            Ok(self.strictness.judge(breaks.worst()))
+        } else {
+            Ok(Exit::Refused)
+        }
+    }
+
+    fn base(&self) -> Result<Option<RuleFiles>> {
+        if self.base.is_empty() {
+            return Ok(None);
+        }
+        let files = rules::read(&self.base, RuleFiles::find_jobs)?;
+        Ok(Some(with_sums(files, rules::sums(&self.base_sum)?)))
+    }
+}
