@@ -28,7 +28,7 @@ pub(crate) enum Command {
     Bench {
         #[arg(value_parser = PossibleValuesParser::new(BENCHES.iter().map(|bench| bench.name)))]
         name: String,
-        /// Options of `relabel`: --only library|system, and --payload FILE with --rules FILE.
+        /// Options of `relabel`: --only library|sums|system, and --payload FILE with --rules FILE.
         #[arg(last = true)]
         options: Vec<String>,
     },

@@ -35,7 +35,7 @@ impl Options {
                 "--peers" => peers = Some(PathBuf::from(value)),
                 "--prometheus" => prometheus = Some(PathBuf::from(value)),
                 "--only" if ["library", "sums", "system"].iter().any(|part| value == *part) => {
-                    only = Some(value)
+                    only = Some(value);
                 }
                 "--payload" => payload = Some(PathBuf::from(value)),
                 "--rules" => rules.push(PathBuf::from(value)),

@@ -24,18 +24,12 @@ pub(crate) fn rows(peers: &Peers) -> Result<Vec<Row>, Failure> {
     let rules = compile(RULES)?;
     let name = "sums, histograms of kube-apiserver";
 
-    let mut passes = [
-        summing(&rules, &payloads)?,
-        ours::filter_with(&rules, &payloads[0], FilterOptions::default()),
-    ];
-    let mut sides = [Side::default(), Side::default()];
-    for _ in 0..ROUNDS {
-        for (side, pass) in sides.iter_mut().zip(&mut passes) {
-            side.run(pass)?;
-        }
-    }
-    let [with, without] = sides[0].median_rounds(&sides[1]).map(|round| round.nanos(1e6).median);
+    let (with, without) = beside_labeldrop(&rules, &payloads, true)?;
     let time = Row::at_most(name, "ms/scrape", with, "labeldrop alone", without, 2.0);
+    // Without sums, nearly all of these series collide, and counting the collisions takes time.
+    let (with, without) = beside_labeldrop(&rules, &payloads, false)?;
+    let against = "labeldrop alone, without the check for collisions";
+    let unchecked = Row::at_most(name, "ms/scrape", with, against, without, 2.0);
 
     let files = peers.payload(&Workload::new(name, AGGREGATION.to_owned(), payloads[0].clone()))?;
     let case = Case { name: "vm-sums", le: "raw" };
@@ -47,9 +41,28 @@ pub(crate) fn rows(peers: &Peers) -> Result<Vec<Row>, Failure> {
 
     Ok(vec![
         time,
+        unchecked,
         speed,
         Row::within("memory of these sums", "bytes/input", bytes(&rules, &payloads)?, 64.0),
     ])
+}
+
+/// Returns the milliseconds of a scrape with sums, and without them.
+fn beside_labeldrop(
+    rules: &Rules,
+    payloads: &[Vec<u8>],
+    check_collisions: bool,
+) -> Result<(f64, f64), Failure> {
+    let mut options = FilterOptions::default();
+    options.check_collisions = check_collisions;
+    let mut passes = [summing(rules, payloads)?, ours::filter_with(rules, &payloads[0], options)];
+    let mut sides = [Side::default(), Side::default()];
+    for _ in 0..ROUNDS {
+        for (side, pass) in sides.iter_mut().zip(&mut passes) {
+            side.run(pass)?;
+        }
+    }
+    Ok(sides[0].median_rounds(&sides[1]).map(|round| round.nanos(1e6).median).into())
 }
 
 /// Returns the histograms of kube-apiserver, with `growth` added to each whole number.
