@@ -39,7 +39,8 @@ impl Scrape {
             rules: if value.is_some() { Vec::new() } else { self.job.earlier.writers(label) },
             displaces: false,
         };
-        source.displaces = !source.is_absent() && !self.job.honor_labels && self.exposes(label);
+        let may_exist = !source.is_absent() || self.job.has_unnamed_labels;
+        source.displaces = may_exist && !self.job.honor_labels && self.exposes(label);
         source
     }
 
@@ -57,6 +58,8 @@ impl Scrape {
             self.label_names().chain(old.label_names()).chain(steps().flat_map(Step::inputs));
         self.name == old.name
             && self.job.has_unnamed_labels == old.job.has_unnamed_labels
+            // Any label of the payload can meet an unnamed label of the target.
+            && (!self.job.has_unnamed_labels || self.job.honor_labels == old.job.honor_labels)
             && labels.all(|label| {
                 let was = old.source_of(label);
                 // An old label may have been all that told two targets apart.
@@ -90,7 +93,8 @@ impl Scrape {
                 Some(value) => matcher.matches(value),
                 None => !matcher.matches(""),
             });
-            let is_harmless_gain = was.is_absent() && !is.displaces && !joins_jobs && still_matches;
+            let is_harmless_gain =
+                was.is_absent() && !was.displaces && !is.displaces && !joins_jobs && still_matches;
             was != is && !is_harmless_gain
         })
     }

@@ -187,6 +187,26 @@ fn metrics_take_sums_a_base_and_the_limits_of_a_job() {
 }
 
 #[test]
+fn metrics_doubt_a_change_of_honor_labels_if_the_targets_are_unknown() {
+    let job = |honor| {
+        let rule = "{action: drop, source_labels: [exported_zone], regex: a}";
+        format!(
+            "[{{job_name: j, file_sd_configs: [], honor_labels: {honor}, metric_relabel_configs: [{rule}]}}]"
+        )
+    };
+    let line = "metrics breaks --base old.yaml -f new.yaml --queries q.yaml --payload j=all.prom";
+    run(
+        &[
+            ("all.prom", "m{zone=\"a\"} 1\n"),
+            ("old.yaml", &job(true)),
+            ("new.yaml", &job(false)),
+            ("q.yaml", "rules: [{alert: A, expr: m}]"),
+        ],
+        &[(line, 1, "not decided: 1")],
+    );
+}
+
+#[test]
 fn metrics_explain_and_proxy_see_a_series_as_prometheus_does() {
     let rule = "{action: drop, source_labels: [instance, le], regex: 'a:1;3?'}";
     let job = format!(

@@ -142,8 +142,10 @@ fn show(fixture: &Fixture, seed: u64, target: Option<&ChangingTarget>, state: u3
 async fn deviation(server: &Prometheus, seed: u64, way: &str) -> f64 {
     let mut worst = 0.0_f64;
     for name in NAMES {
-        let increase =
-            |way| format!("sum by (code, le) (increase({name}{{job='{way}{seed}'}}[1h]))");
+        // With the offset, each series is extrapolated by half an interval, whenever its job scrapes.
+        let increase = |way| {
+            format!("sum by (code, le) (increase({name}{{job='{way}{seed}'}}[1h] offset -1m))")
+        };
         let query = format!("abs({} / {} - 1)", increase(way), increase("raw"));
         let totals = server.query(&query).await.expect("an answer");
         assert_eq!(totals.len(), if name.ends_with("bucket") { 6 } else { 2 }, "{query}");
