@@ -109,12 +109,15 @@ impl Nodes {
         let responds = responds(node);
         let reported = record.reported().map(|reported| reported.newest_pod);
         let choose = |pod: &Pod| {
-            if has_passed_cordon(pod, reported) {
+            let chosen =
+                rules.choice.step(pod, listed, self.iter(), responds, now).filter(|_| is_ours);
+            // A filter for bare pods also selects debug pods, but those have no budget.
+            let is_precious = chosen == Some(Step::Protected)
+                && budgets.iter().any(|budget| drain::covers(budget, pod));
+            if has_passed_cordon(pod, reported) && !is_precious {
                 return Some(Step::Skip(Skip::Late));
             }
             let returned = has_returned(pod, record.newest_pod());
-            let chosen =
-                rules.choice.step(pod, listed, self.iter(), responds, now).filter(|_| is_ours);
             chosen.or_else(|| returned.then_some(Step::Skip(Skip::Returned)))
         };
         let started = counted_start(record, timeout, now);

@@ -132,6 +132,20 @@ async fn drained_is_final_while_the_cordon_holds() -> Result {
 }
 
 #[tokio::test]
+async fn a_late_protected_pod_with_a_budget_takes_drained_back() -> Result {
+    let server = SERVER.share().await?;
+    let site = Site::new(&server.client, "vault").await?;
+    let drain = site.drain().with_protected_pods(is_bare);
+    assert!(matches!(site.steps(&drain, 0..2).await?, DrainStatus::Drained { .. }));
+    site.pods.create(&PostParams::default(), &typed(&pod_on(&site.node, "vault"))?).await?;
+    site.block_all().await?;
+    let status = site.steps(&drain, 2..16).await?;
+    assert!(!matches!(status, DrainStatus::Drained { .. }), "{status}");
+    assert!(site.is_cordoned().await? && site.evicted().await?.is_empty(), "{status}");
+    Ok(())
+}
+
+#[tokio::test]
 async fn an_old_record_does_not_count_for_the_cordon_of_a_person() -> Result {
     let server = SERVER.share().await?;
     let site = Site::new(&server.client, "stale").await?;
