@@ -19,6 +19,7 @@ pub struct BackupHistory<'a> {
     catalog: BackupCatalog,
     /// The manifests as they are stored. The catalog corrects the revision of an empty etcd.
     listed: &'a [Backup],
+    is_anew: bool,
 }
 
 /// The backups among which a default chooses.
@@ -63,7 +64,14 @@ impl<'a> BackupHistory<'a> {
     #[must_use]
     pub fn new(records: &HistoryRecords, backups: &'a [Backup], flawed: &[Flawed]) -> Self {
         let catalog = BackupCatalog { flawed: flawed.to_vec(), ..records.0.clone() };
-        Self { catalog: catalog.with_backups(backups.to_vec()), listed: backups }
+        Self { catalog: catalog.with_backups(backups.to_vec()), listed: backups, is_anew: false }
+    }
+
+    /// Judges a restore that begins anew, and may revoke the last restore.
+    #[must_use]
+    pub const fn with_anew(mut self, is_anew: bool) -> Self {
+        self.is_anew = is_anew;
+        self
     }
 
     /// Returns the newest backup of the data that `latest` means. `running` has the cluster id and
@@ -87,11 +95,7 @@ impl<'a> BackupHistory<'a> {
             if let Some(fuller) = fuller_than(newest, &backups) {
                 return Err(NoDefault::LacksData { fuller, newest });
             }
-            let is_continued = |backup: &&&Backup| {
-                running.iter().any(|(id, now)| *id == backup.cluster_id && *now >= backup.revision)
-            };
-            let continued = backups.iter().find(is_continued);
-            if let Some(older) = continued.filter(|older| older.cluster_id != newest.cluster_id) {
+            if let Some(older) = self.continued_instead(newest, scope, running) {
                 return Err(NoDefault::Undone { older, newest });
             }
         }
@@ -99,6 +103,22 @@ impl<'a> BackupHistory<'a> {
             Some(entry) => Err(NoDefault::InDoubt(entry)),
             None => Ok(newest),
         }
+    }
+
+    /// Returns an older backup that a `running` member continues, if the chosen data are from another
+    /// etcd cluster: a copy, or a restore that was undone.
+    #[must_use]
+    pub fn continued_instead(
+        &self,
+        chosen: &Backup,
+        scope: BackupScope<'_>,
+        running: &[(ClusterId, u64)],
+    ) -> Option<&'a Backup> {
+        let is_continued = |backup: &&Backup| {
+            running.iter().any(|(id, now)| *id == backup.cluster_id && *now >= backup.revision)
+        };
+        let continued = self.candidates(scope).into_iter().find(is_continued);
+        continued.filter(|older| older.cluster_id != chosen.cluster_id && older.time <= chosen.time)
     }
 
     /// Returns the newest backup from before an open loss, with which a salvage compares the members.
@@ -139,7 +159,8 @@ impl<'a> BackupHistory<'a> {
     #[must_use]
     pub fn warnings(&self, chosen: &Backup, moment: Option<Moment>) -> Vec<DataWarning> {
         let chosen = Backup { revision: chosen.revision.max(EMPTY), ..chosen.clone() };
-        let mut warnings = self.catalog.warnings(&chosen, moment.and_then(RestoreTarget::of));
+        let target = moment.and_then(RestoreTarget::of).map(|it| it.begun_anew(self.is_anew));
+        let mut warnings = self.catalog.warnings(&chosen, target);
         for import in self.catalog.later_imports(&chosen) {
             warnings.push(DataWarning::OtherData {
                 holder: import.id().to_owned(),
@@ -237,6 +258,19 @@ mod tests {
             let chosen = default_of(&backups(&[(2, 1_000), (1, 9)]), None, &running);
             assert_eq!(chosen.is_err(), is_refused);
         }
+    }
+
+    #[test]
+    fn the_running_original_is_named_beside_the_newer_backup_of_its_copy() {
+        let stored = backups(&[(2, 12), (1, 9)]);
+        let history = BackupHistory::new(&HistoryRecords::default(), &stored, &[]);
+        let instead = |chosen: usize, id, revision| {
+            let running = [(ClusterId::new(id), revision)];
+            history.continued_instead(&stored[chosen], BackupScope::default(), &running)
+        };
+        assert_eq!(instead(0, 1, 10), Some(&stored[1]));
+        assert_eq!(instead(0, 2, 12), None);
+        assert_eq!(instead(1, 2, 12), None);
     }
 
     #[test]

@@ -53,6 +53,11 @@ impl RestoreTarget {
             Moment::Time(_) | Moment::Revision(_) => None,
         }
     }
+
+    /// A new restore of `last-good` also goes back behind a restore that was a mistake.
+    pub(in crate::backup) const fn begun_anew(self, is_anew: bool) -> Self {
+        Self { revokes: self.revokes || is_anew && self.last_good, ..self }
+    }
 }
 
 impl<'a> RestorePoint<'a> {

@@ -76,9 +76,8 @@ impl RestoreRequest {
     pub(in crate::backup) fn restore_target(&self, held: RestoredData) -> Option<RestoreTarget> {
         let DataChoice::At(moment) = self.data else { return None };
         let restore_target = RestoreTarget::of(moment)?;
-        let revokes = held == RestoredData::Unused
-            || self.anew && (restore_target.last_good || held == RestoredData::Served);
-        Some(RestoreTarget { revokes, ..restore_target })
+        let revokes = held == RestoredData::Unused || self.anew && held == RestoredData::Served;
+        Some(RestoreTarget { revokes, ..restore_target }.begun_anew(self.anew))
     }
 
     /// A person who names an earlier state knows that later writes are lost. A copy loses none.

@@ -24,11 +24,17 @@ pub(crate) struct DataReview {
 pub(crate) enum DataRequest {
     Default,
     Backup,
-    At(Moment),
+    At { moment: Moment, is_anew: bool },
 }
 
 pub(crate) fn history(reader: SideReader<'_>) -> Decision<BackupHistory<'_>> {
     Ok(BackupHistory::new(reader.history_records()?, reader.backups()?, reader.flawed_backups()?))
+}
+
+/// Returns the cluster id and the revision of each member that answers.
+pub(crate) fn running_members(reader: SideReader<'_>) -> Decision<Vec<(ClusterId, u64)>> {
+    let running = reader.etcd()?.members.iter().filter_map(|member| member.status.as_ref().ok());
+    Ok(running.map(|status| (status.cluster_id, status.revision)).collect())
 }
 
 /// Returns the backup for a caller who names none. `running` has the cluster id and the revision of
@@ -71,15 +77,15 @@ impl DataReview {
                 ];
                 return Ok(Self { notices, ..Self::default() });
             }
-            other => other?,
+            other => other?.with_anew(matches!(request, DataRequest::At { is_anew: true, .. })),
         };
         let mut review = Self { highest_revision: history.highest_revision(), ..Self::default() };
         let moment = match request {
             DataRequest::Default => Some(Moment::Latest),
             DataRequest::Backup => None,
-            DataRequest::At(moment) => Some(moment),
+            DataRequest::At { moment, .. } => Some(moment),
         };
-        if chosen.folded.is_none() && !matches!(request, DataRequest::At(_)) {
+        if chosen.folded.is_none() && !matches!(request, DataRequest::At { .. }) {
             review.add_recording(&history, chosen);
         }
         for warning in history.warnings(chosen, moment) {
@@ -89,6 +95,31 @@ impl DataReview {
             }
         }
         Ok(review)
+    }
+
+    /// Warns if `latest` or `last-good` means the data of another etcd cluster than the one that runs.
+    pub(crate) fn add_running_members(
+        &mut self,
+        reader: SideReader<'_>,
+        chosen: &Backup,
+        request: DataRequest,
+    ) -> Decision<()> {
+        if !matches!(request, DataRequest::At { moment: Moment::Latest | Moment::LastGood, .. }) {
+            return Ok(());
+        }
+        let history = match history(reader) {
+            // The review has a notice for such a store.
+            Err(EngineRequest::Unreachable(_)) => return Ok(()),
+            other => other?,
+        };
+        let running = running_members(reader)?;
+        if let Some(older) = history.continued_instead(chosen, BackupScope::default(), &running) {
+            self.notices.push(Notice::DataChoice(format!(
+                "the chosen data are from another etcd cluster, such as a copy or an undone restore; the running etcd continues the backup {}, so name that backup to restore its data",
+                older.id()
+            )));
+        }
+        Ok(())
     }
 
     /// Returns a revision above all revisions in the store. A restore by hand may have passed the `planned` revision.

@@ -5,7 +5,7 @@
 
 use hcp_core::jiff::Timestamp;
 use hcp_etcd::backup::{Backup, BackupError, Chosen, DataChoice, Moment};
-use hcp_etcd::internal::data_path::{FinishedRestore, recipe_of};
+use hcp_etcd::internal::data_path::{FinishedRestore, choose_moment, recipe_of};
 
 use crate::runbooks::adapter::connection::Connections;
 use crate::runbooks::data::error::Fault;
@@ -26,11 +26,11 @@ impl BackupSelector {
         backup.map_or(Self::Default, |backup| Self::Backup(Box::new(backup.clone())))
     }
 
-    pub(super) const fn request(&self) -> DataRequest {
+    pub(super) const fn request(&self, is_anew: bool) -> DataRequest {
         match self {
             Self::Default => DataRequest::Default,
             Self::Backup(_) => DataRequest::Backup,
-            Self::At(moment) => DataRequest::At(*moment),
+            Self::At(moment) => DataRequest::At { moment: *moment, is_anew },
         }
     }
 
@@ -39,6 +39,7 @@ impl BackupSelector {
         self,
         connections: &mut Connections,
         unfinished: Option<(&Backup, &DataOrigin)>,
+        is_anew: bool,
     ) -> Result<SelectedData, Fault> {
         let kept = unfinished.map(|(_, origin)| origin.clone()).unwrap_or_default();
         let moment = match self {
@@ -58,7 +59,7 @@ impl BackupSelector {
         if is_repeated {
             return Ok(SelectedData { named: None, origin: kept });
         }
-        let chosen = choose(connections, moment).await?;
+        let chosen = choose(connections, moment, is_anew).await?;
         let origin = match recipe_of(&chosen) {
             Some(_) if earlier.is_some_and(|it| it.revision == chosen.backup.revision) => {
                 return Ok(SelectedData { named: None, origin: kept });
@@ -79,10 +80,14 @@ pub(super) struct SelectedData {
 }
 
 /// Asks the history, as each restore of etcd does.
-async fn choose(connections: &Connections, moment: Moment) -> Result<Chosen, BackupError> {
+async fn choose(
+    connections: &Connections,
+    moment: Moment,
+    is_anew: bool,
+) -> Result<Chosen, BackupError> {
     let cluster = connections.location.target.to_string();
     let store = &connections.store;
-    let mut chosen = Box::pin(store.choose(&cluster, &DataChoice::At(moment))).await?;
+    let mut chosen = choose_moment(store, &cluster, moment, is_anew).await?;
     // A recovery needs objects, which only a fold inherits from an earlier whole backup.
     if connections.home == Side::Destination
         && !chosen.backup.has_attachment()

@@ -55,9 +55,10 @@ impl RecoverCluster {
         let begun = claim(&connections).unfinished::<RecoverState>().await?;
         let begun = begun.map(|entry| entry.state);
         let run = new_run();
-        let request = selector.request();
+        let request = selector.request(false);
         let earlier = begun.as_ref().map(|begun| (&*begun.backup, &begun.origin));
-        let SelectedData { named, origin } = selector.resolve(&mut connections, earlier).await?;
+        let SelectedData { named, origin } =
+            selector.resolve(&mut connections, earlier, false).await?;
         let (mut state, review) = step_loop::attempt(&connections, &run, |views, now| {
             let destination = views.reader(Side::Destination, now);
             let state = plan::choose(begun.as_ref(), named.as_ref(), &run, destination)?;

@@ -67,10 +67,11 @@ impl RestoreInPlace {
         let run = found.as_ref().map_or(run, |found| found.run.clone());
         let kept =
             found.as_ref().filter(|found| resume_mode != ResumeMode::Replace || !found.has_begun());
-        let request = selector.request();
+        let is_anew = resume_mode == ResumeMode::Replace;
+        let request = selector.request(is_anew);
         let earlier = kept.map(|kept| (&*kept.backup, &kept.origin));
         let SelectedData { named, origin } =
-            selector.resolve(&mut connections, earlier).await.map_err(describe)?;
+            selector.resolve(&mut connections, earlier, is_anew).await.map_err(describe)?;
         if let Some((kept, fold)) = kept.zip(origin.fold())
             && named.is_none()
             && resume_mode != ResumeMode::Undo
@@ -89,7 +90,8 @@ impl RestoreInPlace {
             };
             let mut notices = Vec::new();
             if has_choice {
-                let review = DataReview::of(reader, &state.backup, request)?;
+                let mut review = DataReview::of(reader, &state.backup, request)?;
+                review.add_running_members(reader, &state.backup, request)?;
                 state.revision = review.revision_above(state.revision);
                 notices = review.notices;
             }

@@ -215,6 +215,10 @@ async fn after_the_restore_of_an_older_backup_latest_means_the_restored_data() {
 
         let plan = plan_of_latest().await;
         assert!(plan.contains(older.id()) && plan.contains("Check the choice of data"), "{plan}");
+        // The hint of that plan leads back to the discarded data.
+        let revoking = RestoreChoices::default().with_moment(Moment::LastGood).with_anew(true);
+        let plan = request(revoking).ready().await.unwrap().to_string();
+        assert!(plan.contains(newer.id()) && !plan.contains("has left out"), "{plan}");
         let chosen = world.store.choose(PROD, &DataChoice::default()).await.unwrap();
         assert_eq!(chosen.backup.id(), older.id());
         // etcd's writer allocates 64 MB for the log, and etcd keeps that size.

@@ -8,9 +8,26 @@ use crate::backup::formats::run::Run;
 pub use crate::backup::history::backup_history::{
     BackupHistory, BackupScope, HistoryRecords, NoDefault,
 };
+use crate::backup::history::restore_point::RestoreTarget;
 use crate::backup::store::restores::unrecorded;
-use crate::backup::{Backup, BackupError, BackupStore, Chosen, DataChoice, FoldRecipe};
+use crate::backup::{Backup, BackupError, BackupStore, Chosen, DataChoice, FoldRecipe, Moment};
 use crate::topology::Topology;
+
+/// Returns the data of a moment. `is_anew` means the same as in a `RestoreRequest`.
+///
+/// # Errors
+/// Those of [`BackupStore::choose`].
+pub async fn choose_moment(
+    store: &BackupStore,
+    cluster: &str,
+    moment: Moment,
+    is_anew: bool,
+) -> Result<Chosen, BackupError> {
+    match RestoreTarget::of(moment) {
+        Some(target) => Box::pin(store.choose_newest(cluster, target.begun_anew(is_anew))).await,
+        None => Box::pin(store.choose(cluster, &DataChoice::At(moment))).await,
+    }
+}
 
 /// A restore that can no longer be undone.
 #[derive(Debug)]

@@ -47,8 +47,7 @@ fn select(reader: SideReader<'_>, named: Option<&Backup>) -> Decision<Backup> {
 }
 
 fn newest(reader: SideReader<'_>, id: Option<&str>) -> Decision<Backup> {
-    let running = reader.etcd()?.members.iter().filter_map(|member| member.status.as_ref().ok());
-    let running: Vec<_> = running.map(|status| (status.cluster_id, status.revision)).collect();
+    let running = backups::running_members(reader)?;
     let scope = BackupScope { openshift_id: id, needs_attachment: false };
     let newest = backups::default_backup(reader, scope, &running)?;
     newest.map_or_else(|| refuse(Refusal::NoBackup), Ok)
