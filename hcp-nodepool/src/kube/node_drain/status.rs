@@ -8,7 +8,6 @@ use crate::drain::{Drain, Skip, Step};
 use crate::rollout::RolloutRule;
 
 /// The result of the deprecated `NodeDrain::step`. Use [`DrainOutcome`](super::DrainOutcome) instead.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 #[must_use]
