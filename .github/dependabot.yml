@@ -2,7 +2,7 @@
 version: 2
 updates:
   - package-ecosystem: cargo
-    directories: ["/", "/fuzz"]
+    directories: ["/", "/testing/fuzz"]
     schedule:
       interval: weekly
     # Types of kube and other crates are in our signatures, so a person raises the manifests.

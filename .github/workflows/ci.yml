@@ -1,4 +1,4 @@
-# Each job calls a command that a person can run, too. See "Hosted workflow" in hcp-testkit/RUNS.md.
+# Each job calls a command that a person can run, too. See "Hosted workflow" in testing/hcp-testkit/RUNS.md.
 name: CI
 
 on:
@@ -37,7 +37,7 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           # This module needs the newest Go.
-          go-version-file: hcp-testkit/prometheus/go.mod
+          go-version-file: testing/hcp-testkit/prometheus/go.mod
           cache: false
       - uses: mamba-org/setup-micromamba@v2
         with:

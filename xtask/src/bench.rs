@@ -89,7 +89,7 @@ pub(crate) fn run(name: &str, options: &[String]) -> Result<()> {
         }
         Against::Nodes => {
             let provided = crate::nodes::obstacle().map_or_else(crate::nodes::provide, Err);
-            provided.map_err(|why| Error::new(name, why, "see hcp-testkit/NODES.md"))?;
+            provided.map_err(|why| Error::new(name, why, "see testing/hcp-testkit/NODES.md"))?;
             program.with_assets(&tools.with_etcd()?)
         }
         Against::Kubernetes => program.with_assets(&tools.everything()?),

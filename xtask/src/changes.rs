@@ -88,7 +88,7 @@ fn owner<'a>(file: &str, members: &'a [Member]) -> Option<&'a Member> {
     let around = members.iter().filter(|member| path.starts_with(&member.folder));
     let is_rust = path.extension().is_some_and(|extension| extension == "rs");
     let nearest = around.max_by_key(|member| member.folder.len());
-    nearest.filter(|member| is_rust || member.folder.starts_with("hcp"))
+    nearest.filter(|member| is_rust || member.folder.contains("hcp"))
 }
 
 #[cfg(test)]

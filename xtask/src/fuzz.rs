@@ -1,4 +1,4 @@
-//! `cargo xtask fuzz [TARGET]`: runs the targets of `fuzz/` with libFuzzer, without cargo-fuzz.
+//! `cargo xtask fuzz [TARGET]`: runs the targets of `testing/fuzz/` with libFuzzer, without cargo-fuzz.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use crate::error::{Error, Result};
 use crate::run::{Run, root, shown};
 
-/// All targets. `fuzz/targets/NAME.rs` reads the input, and `fuzz/checks/NAME.rs` has the properties that must hold.
+/// All targets. `testing/fuzz/targets/NAME.rs` reads the input, and `testing/fuzz/checks/NAME.rs` has the properties that must hold.
 pub(crate) const TARGETS: &[&str] =
     &["lexer", "marks", "rules", "regex", "proxy", "protobuf", "snapshot"];
 
@@ -37,14 +37,14 @@ pub(crate) struct Wish {
     /// The fuzzing time for each target.
     #[arg(long, default_value_t = 60)]
     pub(crate) seconds: u32,
-    /// Rebuild fuzz/corpus from its own inputs and the new ones, instead of fuzzing.
+    /// Rebuild testing/fuzz/corpus from its own inputs and the new ones, instead of fuzzing.
     #[arg(long)]
     pub(crate) merge: bool,
 }
 
 /// Builds the targets with a nightly compiler, and fuzzes or merges them.
 pub(crate) fn run(wish: &Wish) -> Result<()> {
-    let folder = root().join("fuzz");
+    let folder = root().join("testing/fuzz");
     let host = host()?;
     Run::new("cargo")
         .dir(&folder)
@@ -61,7 +61,7 @@ pub(crate) fn run(wish: &Wish) -> Result<()> {
     Ok(())
 }
 
-/// Fuzzes one target, or merges its inputs. New inputs are below `fuzz/target/`, and only `--merge` writes to the saved
+/// Fuzzes one target, or merges its inputs. New inputs are below `testing/fuzz/target/`, and only `--merge` writes to the saved
 /// corpus.
 fn fuzz(folder: &Path, programs: &Path, target: &str, wish: &Wish) -> Result<()> {
     let saved = make(folder.join("corpus").join(target))?;
@@ -70,7 +70,8 @@ fn fuzz(folder: &Path, programs: &Path, target: &str, wish: &Wish) -> Result<()>
     let artifacts = format!("-artifact_prefix={}/", crashes.display());
     let run = Run::new(programs.join(target)).args([artifacts.as_str()]);
     let run = run.args([TIMEOUT, "-rss_limit_mb=2048"]);
-    let remedy = "fix the bug that the input in fuzz/target/artifacts/ shows, and add a test";
+    let remedy =
+        "fix the bug that the input in testing/fuzz/target/artifacts/ shows, and add a test";
     if !wish.merge {
         let time = format!("-max_total_time={}", wish.seconds);
         let run = run.args([time.as_str(), "-max_len=4096", "-print_final_stats=1"]);
@@ -135,7 +136,7 @@ mod tests {
 
     #[test]
     fn every_target_is_in_the_table() {
-        let mut files: Vec<_> = std::fs::read_dir(root().join("fuzz/targets"))
+        let mut files: Vec<_> = std::fs::read_dir(root().join("testing/fuzz/targets"))
             .unwrap()
             .map(|entry| entry.unwrap().path().file_stem().unwrap().to_string_lossy().into_owned())
             .collect();

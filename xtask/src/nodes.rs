@@ -33,7 +33,8 @@ const STAMP: &str = "packages";
 
 /// Returns the reason why this machine cannot run nodes, or cannot get their programs.
 pub(crate) fn obstacle() -> Option<String> {
-    let check = Run::new("bash").dir(&root()).args(["hcp-testkit/src/real_nodes/bed.sh", "check"]);
+    let check =
+        Run::new("bash").dir(&root()).args(["testing/hcp-testkit/src/real_nodes/bed.sh", "check"]);
     let said = check.capture().unwrap_or_else(|why| why);
     if !said.trim().is_empty() {
         return Some(said.trim().to_owned());

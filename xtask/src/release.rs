@@ -56,7 +56,7 @@ pub(crate) fn run(commit: &str) -> Result<()> {
         fs::write(root().join(&file), text)
             .map_err(|error| Error::new(file, error.to_string(), "make it writable"))?;
     }
-    for folder in [".", "fuzz"] {
+    for folder in [".", "testing/fuzz"] {
         let update = Run::cargo(["update", "--workspace"]).dir(&root().join(folder));
         update.show("run that command again, to bring Cargo.lock up to date")?;
     }

@@ -351,7 +351,7 @@ fn hypershift(context: &Context) -> Result<Verdict> {
         return Err(Error::new(
             "$HYPERSHIFT_ASSETS",
             "is not the absolute path of a folder",
-            "name a folder with hypershift-operator, control-plane-operator and crds/; see hcp-testkit/HYPERSHIFT.md",
+            "name a folder with hypershift-operator, control-plane-operator and crds/; see testing/hcp-testkit/HYPERSHIFT.md",
         ));
     }
     let assets = context.tools.everything()?;

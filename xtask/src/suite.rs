@@ -46,7 +46,7 @@ pub(crate) struct Program {
 /// etcd, its client and its offline tool.
 #[rustfmt::skip]
 pub(crate) const ETCD: Suite = Suite {
-    module: "hcp-testkit/assets",
+    module: "testing/hcp-testkit/assets",
     versioned_by: "go.etcd.io/etcd/server/v3",
     minimum: Version::new(3, 5, 12),
     below: "known data-loss bugs",
@@ -69,7 +69,7 @@ pub(crate) const ETCD_UNOPTIMIZED: Suite =
 /// etcd 3.6, on which the fault matrix of `hcp-etcd` can run again.
 #[rustfmt::skip]
 pub(crate) const ETCD_3_6: Suite = Suite {
-    module: "hcp-testkit/etcd-3.6",
+    module: "testing/hcp-testkit/etcd-3.6",
     minimum: Version::new(3, 6, 0),
     below: "tested already",
     debian: &[],
@@ -78,12 +78,16 @@ pub(crate) const ETCD_3_6: Suite = Suite {
 };
 
 /// The oldest supported etcd, that of OpenShift 4.15.
-pub(crate) const ETCD_3_5_12: Suite =
-    Suite { module: "hcp-testkit/etcd-3.5.12", debian: &[], below_assets: "etcd-3.5.12", ..ETCD };
+pub(crate) const ETCD_3_5_12: Suite = Suite {
+    module: "testing/hcp-testkit/etcd-3.5.12",
+    debian: &[],
+    below_assets: "etcd-3.5.12",
+    ..ETCD
+};
 
 /// The newest supported etcd.
 pub(crate) const ETCD_3_7: Suite = Suite {
-    module: "hcp-testkit/etcd-3.7",
+    module: "testing/hcp-testkit/etcd-3.7",
     minimum: Version::new(3, 7, 0),
     below_assets: "etcd-3.7",
     ..ETCD_3_6
@@ -91,7 +95,7 @@ pub(crate) const ETCD_3_7: Suite = Suite {
 
 /// The server of a kubelet, with Kubernetes' own code for port-forward.
 pub(crate) const KUBELET: Suite = Suite {
-    module: "hcp-testkit/kubelet",
+    module: "testing/hcp-testkit/kubelet",
     versioned_by: "k8s.io/kubelet",
     minimum: Version::new(0, 34, 0),
     conda: &[],
@@ -103,7 +107,7 @@ pub(crate) const KUBELET: Suite = Suite {
 
 /// The manager of Cluster API. Without optimization, it compiles faster.
 pub(crate) const CLUSTER_API: Suite = Suite {
-    module: "hcp-testkit/cluster-api",
+    module: "testing/hcp-testkit/cluster-api",
     versioned_by: "sigs.k8s.io/cluster-api",
     minimum: Version::new(1, 13, 0),
     conda: &[],
@@ -117,7 +121,7 @@ pub(crate) const CLUSTER_API: Suite = Suite {
 /// `go.mod`.
 #[rustfmt::skip]
 pub(crate) const KUBERNETES: Suite = Suite {
-    module: "hcp-testkit/kubernetes",
+    module: "testing/hcp-testkit/kubernetes",
     versioned_by: "k8s.io/kubernetes",
     minimum: Version::new(1, 34, 0),
     below: "not supported by the tests",
@@ -206,7 +210,7 @@ pub(crate) const PROMETHEUS_2: Suite = Suite {
 /// There, 3.16.0 is `v0.316.0`.
 #[rustfmt::skip]
 pub(crate) const PROMETHEUS_3: Suite = Suite {
-    module: "hcp-testkit/prometheus",
+    module: "testing/hcp-testkit/prometheus",
     versioned_by: "github.com/prometheus/prometheus",
     minimum: Version::new(0, 316, 0),
     below: "not supported by the tests",

@@ -16,7 +16,7 @@ use crate::setup::Folders;
 use crate::summary::Notes;
 use crate::{compile, examples, lanes};
 
-const NODEPOOL_SERVERS: &str = "hcp-server-tests/tests/nodepool_servers";
+const NODEPOOL_SERVERS: &str = "testing/hcp-server-tests/tests/nodepool_servers";
 /// The program whose tests with etcd are ignored, so that `cargo test` passes without etcd.
 const ETCD_UNITS: &str = "hcp-etcd/src";
 /// The programs whose ignored tests are long, and belong to `--all`.
@@ -24,7 +24,7 @@ const WITH_LONG_TESTS: [&str; 6] = [
     ETCD_SERVERS,
     HOSTED_CLUSTERS,
     "hcp/tests/dump",
-    "hcp-server-tests/tests/metrics_servers",
+    "testing/hcp-server-tests/tests/metrics_servers",
     NODEPOOL_SERVERS,
     "hcpctl/tests/files.rs",
 ];

@@ -1,7 +1,7 @@
 //! Plays the generated days of the test kit against the pure rules, in simulated time.
 //!
 //! The modules below stand in for etcd and for the adapters. They ask `history` wherever an adapter does, so a new
-//! question in an adapter needs the same question here. `hcp-testkit/DAYS.md` is the manual.
+//! question in an adapter needs the same question here. `testing/hcp-testkit/DAYS.md` is the manual.
 
 mod database;
 mod protector;

@@ -1,21 +1,21 @@
-//! Runs the checks of the fuzz targets (`fuzz/`) on their saved corpus, without a fuzzer.
+//! Runs the checks of the fuzz targets (`testing/fuzz/`) on their saved corpus, without a fuzzer.
 
-#[path = "../../../fuzz/checks/lexer.rs"]
+#[path = "../../../testing/fuzz/checks/lexer.rs"]
 mod lexer;
-#[path = "../../../fuzz/checks/protobuf.rs"]
+#[path = "../../../testing/fuzz/checks/protobuf.rs"]
 mod protobuf;
 #[cfg(feature = "proxy")]
-#[path = "../../../fuzz/checks/proxy.rs"]
+#[path = "../../../testing/fuzz/checks/proxy.rs"]
 mod proxy;
-#[path = "../../../fuzz/checks/regex.rs"]
+#[path = "../../../testing/fuzz/checks/regex.rs"]
 mod regex;
-#[path = "../../../fuzz/checks/rules.rs"]
+#[path = "../../../testing/fuzz/checks/rules.rs"]
 mod rules;
 
 use std::path::Path;
 
 fn replay(target: &str, check: fn(&[u8])) {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../fuzz/corpus").join(target);
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../testing/fuzz/corpus").join(target);
     let mut count = 0;
     for entry in std::fs::read_dir(folder).expect("a saved corpus") {
         let input = std::fs::read(entry.expect("a file").path()).expect("a file");

@@ -1,4 +1,4 @@
-//! Generated days with fixed seeds. `hcp-testkit/DAYS.md` explains them.
+//! Generated days with fixed seeds. `testing/hcp-testkit/DAYS.md` explains them.
 
 use std::path::Path;
 

@@ -1,4 +1,4 @@
-//! Tests the manual. `hcp-testkit/PAGES.md` says how a page marks the commands that run.
+//! Tests the manual. `testing/hcp-testkit/PAGES.md` says how a page marks the commands that run.
 
 mod examples;
 mod names;
@@ -11,10 +11,11 @@ use std::path::Path;
 use hcp::core::input::Input;
 use hcp_testkit::manual::Page;
 
-/// Returns the Markdown files in the root of the repository, and in its folders.
+/// Returns the Markdown files in the root of the repository, in its folders, and in those of `testing/`.
 pub(crate) fn pages() -> Vec<Page> {
     let entries = |folder: &Path| fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
-    let folders = entries(Path::new("..")).filter(|path| path.is_dir());
+    let folders = entries(Path::new("..")).chain(entries(Path::new("../testing")));
+    let folders = folders.filter(|path| path.is_dir());
     let mut files: Vec<_> = folders.chain(["..".into()]).flat_map(|path| entries(&path)).collect();
     files.retain(|file| file.extension().is_some_and(|extension| extension == "md"));
     files.sort();

@@ -1,6 +1,6 @@
 //! Runs the check of the fuzz target `marks` on seeded expositions, and on its saved corpus.
 
-#[path = "../../../../fuzz/checks/marks.rs"]
+#[path = "../../../../testing/fuzz/checks/marks.rs"]
 mod marks;
 
 use std::path::Path;
@@ -103,7 +103,7 @@ fn neighbouring_siblings_of_two_names_are_no_collision() {
 
 #[test]
 fn the_saved_inputs_of_the_fuzzer_pass() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../fuzz/corpus/marks");
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../testing/fuzz/corpus/marks");
     let files: Vec<_> = std::fs::read_dir(folder).unwrap().collect();
     assert!(files.len() >= 24, "the corpus has only {} inputs", files.len());
     for file in files {
