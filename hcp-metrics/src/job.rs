@@ -52,6 +52,12 @@ pub(crate) struct Job {
     pub(crate) path: String,
     /// A hash of the settings that find the targets. These settings can have credentials.
     pub(crate) settings: u64,
+    /// A hash of the settings and rules that choose the URL of a scrape.
+    pub(crate) url: u64,
+    /// The scrape interval as written. It is empty if the files do not have the job.
+    pub(crate) interval: String,
+    /// The `jobLabel` of a monitor: the Kubernetes label whose value becomes the label `job`.
+    pub(crate) name_source: String,
 }
 
 /// The lists that have changed the labels before a list sees them.
@@ -97,6 +103,9 @@ impl Job {
             sums: None,
             path: String::new(),
             settings: 0,
+            url: 0,
+            interval: String::new(),
+            name_source: String::new(),
         }
     }
 

@@ -1,5 +1,6 @@
 //! Reads the labels of a job's targets from its configuration.
 
+use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use hcp_core::input::Document;
@@ -14,6 +15,7 @@ pub(super) fn scrape_config(config: &Document, name: &str, relabeling: Option<&R
     job.honor_labels = is_true(config, "honor_labels");
     job.is_defined = true;
     job.settings = settings(&[config]);
+    job.url = url(config, relabeling);
     let groups = items(config, "static_configs");
     let is_static = config.entries().all(|(key, _)| !key.ends_with("_sd_configs"));
     let written: Vec<_> =
@@ -58,6 +60,8 @@ pub(super) fn endpoint(config: &Document, object: &Document, relabeling: Option<
     let spec = object.get("spec").unwrap_or_else(|| config.clone());
     job.is_defined = has_pods;
     job.settings = settings(&[config, &spec]);
+    job.url = url(config, relabeling);
+    spec.text_at("jobLabel").unwrap_or_default().clone_into(&mut job.name_source);
     config.text_at("path").unwrap_or_default().clone_into(&mut job.path);
     if object.kind() != "PodMonitor" {
         // prometheus-operator sets this label for endpoints that are nodes.
@@ -162,21 +166,57 @@ fn relabel(job: &mut Job, relabeling: Option<&Rules>) {
     }
 }
 
-/// Returns a hash of the settings that find the targets, or that choose their response.
+/// Returns a hash of the settings that find the targets.
 fn settings(maps: &[&Document]) -> u64 {
-    let keys = ["selector", "namespaceSelector", "jobLabel", "path", "metrics_path", "params"];
     let mut hasher = DefaultHasher::new();
     for map in maps {
         let mut entries: Vec<_> = map.entries().collect();
-        entries.retain(|(key, _)| key.ends_with("_sd_configs") || keys.contains(key));
+        entries.retain(|(key, _)| {
+            key.ends_with("_sd_configs") || ["selector", "namespaceSelector"].contains(key)
+        });
         entries.sort_by_key(|(key, _)| *key);
         for (key, value) in entries {
-            let mut json = value.to_json_lossy();
-            json.sort_all_objects();
-            (key, json.to_string()).hash(&mut hasher);
+            (key, sorted_json(&value)).hash(&mut hasher);
         }
     }
     hasher.finish()
+}
+
+/// Returns a hash of the settings, labels and rules that choose the URL of a scrape.
+fn url(config: &Document, relabeling: Option<&Rules>) -> u64 {
+    let is_part = |label: &str| {
+        ["__address__", "__metrics_path__"].contains(&label) || label.starts_with("__param_")
+    };
+    let mut hasher = DefaultHasher::new();
+    let path = ["metrics_path", "metricsPath", "path"].iter().find_map(|key| config.text_at(key));
+    path.unwrap_or("/metrics").hash(&mut hasher);
+    config.get("params").as_ref().map(sorted_json).hash(&mut hasher);
+    let mut written = BTreeSet::new();
+    for group in items(config, "static_configs") {
+        written.extend(labels(group.get("labels").as_ref()));
+    }
+    written.retain(|(label, _)| is_part(label));
+    written.hash(&mut hasher);
+    for rule in relabeling.iter().flat_map(|rules| rules.rules()) {
+        if is_part(&rule.target_label) {
+            format!("{rule:?}").hash(&mut hasher);
+        }
+    }
+    hasher.finish()
+}
+
+/// Returns the first scrape interval in these maps, or the default of Prometheus or its operator.
+pub(super) fn interval(maps: &[Document], is_scrape_config: bool) -> String {
+    let keys = ["scrape_interval", "scrapeInterval", "interval"];
+    let mut written = maps.iter().flat_map(|map| keys.map(|key| map.text_at(key))).flatten();
+    let default = if is_scrape_config { "1m" } else { "30s" };
+    written.find(|text| !text.is_empty()).unwrap_or(default).to_owned()
+}
+
+fn sorted_json(value: &Document) -> String {
+    let mut json = value.to_json_lossy();
+    json.sort_all_objects();
+    json.to_string()
 }
 
 fn forget(job: &mut Job, label: &str) {

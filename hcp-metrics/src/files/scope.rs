@@ -149,7 +149,9 @@ impl Scope {
         job.is_defined |= self.is_for_operator && has_own_rules;
         // The Collector adds the attributes of its resources as labels.
         job.is_defined &= !self.is_collector;
-        job.limits = limits::read(&self.limit_maps(parent)).0;
+        let maps = self.limit_maps(parent);
+        job.limits = limits::read(&maps).0;
+        job.interval = jobs::interval(&maps, parent.text_at("job_name").is_some());
         job
     }
 }

@@ -78,7 +78,7 @@ pub(super) fn has_same_choice(base: &RuleFiles, list: &RuleList) -> bool {
     old.any(|old| choosing_rules(&old.rules) == choosing_rules(&list.rules))
 }
 
-/// Returns the names of the jobs that discover or scrape their targets with other settings than the base.
+/// Returns the names of the jobs that discover their targets with other settings than the base.
 pub(super) fn changed_discoveries(old: &Setup<'_>, new: &Setup<'_>) -> Vec<String> {
     let mut names = Vec::new();
     for (name, list) in &new.local {

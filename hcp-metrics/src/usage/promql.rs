@@ -28,9 +28,13 @@ pub(super) fn parse(query: &str) -> Result<Vec<Selector>, Obstacle> {
         let comparison = comparison(expression, outer);
         labels.extend(named_labels(expression));
         let parts = match expression {
-            Expr::VectorSelector(vector)
-            | Expr::MatrixSelector(parser::MatrixSelector { vs: vector, .. }) => {
+            Expr::VectorSelector(vector) => {
                 selectors.push(Selector { comparison, reading, ..selector(vector, labels)? });
+                continue;
+            }
+            Expr::MatrixSelector(matrix) => {
+                let reading = Reading { range: Some(matrix.range), ..reading };
+                selectors.push(Selector { comparison, reading, ..selector(&matrix.vs, labels)? });
                 continue;
             }
             Expr::Aggregate(aggregate) => aggregate.param.iter().chain([&aggregate.expr]).collect(),
@@ -115,7 +119,7 @@ fn inner_reading(expression: &Expr, outer: Reading) -> Reading {
                 }
                 _ => SumGrouping::By,
             };
-            Reading { is_rate: false, sum: Some(grouping) }
+            Reading { sum: Some(grouping), ..Reading::default() }
         }
         Expr::Call(call) if ["rate", "irate", "increase"].contains(&call.func.name) => {
             Reading { is_rate: true, ..outer }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
+use std::time::Duration;
 
 use crate::label::{METRIC_NAME, NameScheme, Quoted};
 use crate::relabel::Pattern;
@@ -21,6 +22,8 @@ pub(super) struct Selector {
 pub(super) struct Reading {
     /// `true` within `rate`, `irate` or `increase`.
     pub(super) is_rate: bool,
+    /// The range in brackets. `None` for an instant selector.
+    pub(super) range: Option<Duration>,
     /// The `sum` around that function.
     pub(super) sum: Option<SumGrouping>,
 }

@@ -1,13 +1,20 @@
 //! Compares the targets of a job with those of its base.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
+
+use promql_parser::util::parse_duration;
 
 use super::forecast::Risk;
 use super::harm::Harm;
 use super::scrape::Scrape;
 use super::selector::Selector;
 use super::undecided::Doubt;
+use crate::job::Job;
 use crate::relabel::{Rule, Rules, Step};
+
+/// The default of `--query.lookback-delta`: an instant selector ignores older samples.
+const LOOKBACK: Duration = Duration::from_secs(5 * 60);
 
 /// Everything that decides the value of a label before the first rule of a list.
 #[derive(PartialEq, Eq)]
@@ -16,6 +23,8 @@ struct LabelSource<'a> {
     is_open: bool,
     /// The earlier rules on which an unknown value depends.
     rules: Vec<&'a Rule>,
+    /// The `jobLabel` of the monitor, if this is the label `job` and its value is unknown.
+    job_label: &'a str,
     /// `true` if the payload has the label, and the label of the target displaces it.
     displaces: bool,
 }
@@ -37,6 +46,7 @@ impl Scrape {
             value: value.filter(|value| !value.is_empty()),
             is_open: self.job.open.contains(label),
             rules: if value.is_some() { Vec::new() } else { self.job.earlier.writers(label) },
+            job_label: if label == "job" && value.is_none() { &self.job.name_source } else { "" },
             displaces: false,
         };
         let may_exist = !source.is_absent() || self.job.has_unnamed_labels;
@@ -100,8 +110,29 @@ impl Scrape {
     }
 }
 
-/// Returns a risk if the query needs a target of the base that no new target replaces.
+/// Returns a risk if the query needs a target of the base, and the new job scrapes that target
+/// differently or not at all.
 pub(super) fn risk(old: &[&Scrape], new: &[&Scrape], selector: &Selector) -> Option<Risk> {
+    let serving = old.iter().find(|old| old.may_serve(selector))?;
+    let doubt = new.first().and_then(|new| scrape_doubt(&serving.job, &new.job, selector));
+    let changed = doubt.map(|doubt| Risk::Doubt { rule: 0, doubt });
+    label_risk(old, new, selector).or(changed)
+}
+
+/// Returns a doubt if the new job may get other series, or too few samples of them.
+fn scrape_doubt(old: &Job, new: &Job, selector: &Selector) -> Option<Doubt> {
+    if old.url != new.url {
+        return Some(Doubt::OtherUrl);
+    }
+    // A function such as `rate` needs two samples in its range.
+    let longest = selector.reading.range.map_or(LOOKBACK, |range| range / 2);
+    let longest = parse_duration(&old.interval).unwrap_or_default().max(longest);
+    let is_enough = parse_duration(&new.interval).is_ok_and(|interval| interval <= longest);
+    if is_enough || old.interval == new.interval { None } else { Some(Doubt::LongerInterval) }
+}
+
+/// Returns a risk if no new target has the labels by which the query reads a target of the base.
+fn label_risk(old: &[&Scrape], new: &[&Scrape], selector: &Selector) -> Option<Risk> {
     let mut free = new.to_vec();
     let mut missing = Vec::new();
     for old in old.iter().filter(|old| old.may_serve(selector)) {

@@ -45,6 +45,12 @@ pub enum Doubt {
     NotFollowed,
     /// This label, which the query uses, may have other values than with the base. No single rule is the cause.
     LabelMayDiffer(String),
+    /// The job scrapes another path, address or parameters than the base, so one payload cannot
+    /// stand for both. No single rule is the cause.
+    OtherUrl,
+    /// The scrape interval is longer than in the base, and may leave the query without enough
+    /// samples. No single rule is the cause.
+    LongerInterval,
 }
 
 impl fmt::Display for Undecided {
@@ -52,7 +58,8 @@ impl fmt::Display for Undecided {
         let Self { user, selector, rule, .. } = self;
         let component = Printable::new(&self.list);
         write!(f, "not decided: {user} needs {selector}, and ")?;
-        if !matches!(self.doubt, Doubt::LabelMayDiffer(_)) {
+        if !matches!(self.doubt, Doubt::LabelMayDiffer(_) | Doubt::OtherUrl | Doubt::LongerInterval)
+        {
             write!(f, "rule {rule} of ")?;
         }
         write!(f, "{component} ")?;
@@ -60,6 +67,13 @@ impl fmt::Display for Undecided {
             Doubt::LabelMayDiffer(label) => {
                 write!(f, "may give its label {} other values than the base", Printable::new(label))
             }
+            Doubt::OtherUrl => f.write_str(
+                "scrapes another URL than the base; save a payload from the new URL, and run breaks without a base",
+            ),
+            Doubt::LongerInterval => f.write_str(
+                "may get too few samples with its new scrape interval; \
+                 scrape at least twice in the range of the query, or every 5 minutes if it has no range",
+            ),
             Doubt::UnknownLabel(label) => write!(
                 f,
                 "drops by the label {}, whose values are not known; \

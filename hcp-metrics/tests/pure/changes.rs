@@ -94,6 +94,65 @@ fn only_new_losses_of_jobs_count() {
     }
 }
 
+/// Asserts that a change fails also without `--strict`, or that it passes for no words.
+#[track_caller]
+fn assert_fails(old: &str, new: &str, name: &str, query: &str, words: &str) {
+    let breaks = usage(query).breaks_since(&find(old), &find(new), &[scrape(name)]).unwrap();
+    assert_says(&breaks, words, &format!("{old}\n{new}\n{query}"));
+    assert_eq!(breaks.is_safe(), words.is_empty(), "{old}\n{new}\n{query}");
+}
+
+#[test]
+fn the_payload_says_nothing_about_another_url() {
+    let rule = |label| format!("relabel_configs: [{{target_label: {label}, replacement: x}}],");
+    for targets in [ONE_TARGET, "kubernetes_sd_configs: [{role: pod}],"] {
+        let with = |settings: &str| job(&format!("{targets} {settings}"), NO_GO);
+        for (new, words) in [
+            ("metrics_path: /metrics,", ""),
+            ("metrics_path: /other,", "another URL"),
+            ("params: {'collect[]': [cpu]},", "another URL"),
+            (&rule("__metrics_path__"), "another URL"),
+            (&rule("__param_module"), "another URL"),
+            (&rule("__tmp_unused"), ""),
+        ] {
+            assert_fails(&with(""), &with(new), "j", "load", words);
+        }
+    }
+    let group = "static_configs: [{targets: ['a:1'], labels: {__metrics_path__: /other}}],";
+    assert_fails(&job(ONE_TARGET, NO_GO), &job(group, NO_GO), "j", "load", "another URL");
+    let old = monitor("", "{port: p}");
+    assert_fails(&old, &monitor("", "{port: p, path: /other}"), "m/p", "load", "another URL");
+}
+
+#[test]
+fn a_longer_scrape_interval_must_leave_each_query_its_samples() {
+    let every = |interval| job(&format!("{ONE_TARGET} scrape_interval: {interval},"), NO_GO);
+    let global = format!("global: {{scrape_interval: 3m}}\n{}", job(ONE_TARGET, NO_GO));
+    for (new, query, words) in [
+        (every("15s"), "rate(calls_total[1m])", ""),
+        (every("2m"), "rate(calls_total[5m])", ""),
+        (every("3m"), "rate(calls_total[5m])", "scrape interval"),
+        (global, "rate(calls_total[5m])", "scrape interval"),
+        (every("3m"), "load", ""),
+        (every("6m"), "load", "scrape interval"),
+        (every("6m"), "max_over_time(load[1h])", ""),
+        (every("'${INTERVAL}'"), "load", "scrape interval"),
+    ] {
+        assert_fails(&job(ONE_TARGET, NO_GO), &new, "j", query, words);
+    }
+    let slow = monitor("", "{port: p, interval: 1m}");
+    assert_fails(&monitor("", "{port: p}"), &slow, "m/p", "rate(calls_total[1m])", "interval");
+    assert_fails(&slow, &slow, "m/p", "rate(calls_total[1m])", "");
+}
+
+#[test]
+fn another_job_label_may_rename_the_job() {
+    let old = monitor("jobLabel: app,", "{port: p}");
+    let new = monitor("", "{port: p}");
+    assert_fails(&old, &new, "m/p", "load{job='node'}", "may give its label job");
+    assert_fails(&old, &new, "m/p", "sum(load)", "");
+}
+
 #[test]
 fn only_new_losses_of_remote_write_count() {
     let sending = |local: &str, remote: &str| {

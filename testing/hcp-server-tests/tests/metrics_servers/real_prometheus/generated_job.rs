@@ -200,6 +200,19 @@ impl GeneratedJob {
             ..Self::plain(name, plain)
         }
     }
+
+    /// Returns a job whose only change is to scrape a page that has other metrics than the payload.
+    pub(super) fn with_other_url(seed: u64, address: SocketAddr) -> Self {
+        let job = Self::new(seed, address, "");
+        let mut with_rules = job.plain.clone();
+        if seed.is_multiple_of(2) {
+            with_rules["metrics_path"] = "/counters".into();
+        } else {
+            let rule = json!({ "target_label": "__metrics_path__", "replacement": "/counters" });
+            with_rules["relabel_configs"].as_array_mut().expect("a list").push(rule);
+        }
+        Self { with_rules, base: Some(job.plain.clone()), remote_write: None, ..job }
+    }
 }
 
 fn limit(rng: &mut Rng, job: &mut Value) {

@@ -54,6 +54,8 @@ async fn judge(count: u64) {
     let mut generated: Vec<_> =
         (0..count).map(|seed| GeneratedJob::new(seed, fixture.address, &receiver.url())).collect();
     generated.extend((0..count / 5).map(|seed| summed_job::job(seed, fixture.address)));
+    let seeds = count..count + count / 20;
+    generated.extend(seeds.map(|seed| GeneratedJob::with_other_url(seed, fixture.address)));
     let jobs: Vec<_> = generated.iter().chain(&harmful).collect();
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
     let proxy = listener.local_addr().expect("an address");
@@ -109,6 +111,7 @@ fn kind(job: &GeneratedJob) -> &'static str {
     match job {
         GeneratedJob { has_known_labels: false, .. } => "unknown labels",
         GeneratedJob { sums: Some(_), .. } => "sums",
+        _ if job.with_rules.to_string().contains("/counters") => "another URL",
         GeneratedJob { base: Some(_), .. } => "change",
         _ if job.has_limit() => "limits",
         _ => "rules",
