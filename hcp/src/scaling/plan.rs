@@ -253,7 +253,7 @@ impl fmt::Display for Caution {
                 "Argo CD, Flux or ACM owns this pool. If it sets the size back, the nodes are only replaced; change the size in its source instead"
             }
             Self::InstallsHosts => "this reinstalls free hosts",
-            Self::NothingRecorded => "no earlier size is recorded, so the pool stays empty",
+            Self::NothingRecorded => "no earlier size is recorded, so the pool stays empty; to get nodes, set spec.replicas of the NodePool",
         })
     }
 }
