@@ -66,16 +66,23 @@ pub struct Finding<R> {
     pub rule: R,
 }
 
-/// The result of a check: all its findings.
+/// The result of a check: a list of [`Finding`]s. `Display` prints one line for each finding, with
+/// the problem and its remedy.
 ///
 /// ```
-/// use hcp_core::platform::{PlatformType, check_node_pool};
-/// use hcp_core::platform::Architecture;
+/// use hcp_core::Severity;
+/// use hcp_core::version::check_skew;
 ///
-/// let report = check_node_pool(&PlatformType::KubeVirt, &Architecture::Arm64, None);
-/// assert!(!report.is_allowed());
-/// println!("{report}");
+/// let report = check_skew("v1.31.2", "v1.28.9"); // the nodes are at the limit
+/// assert!(report.is_allowed());
+/// assert_eq!(report.worst(), Some(Severity::Notice));
+/// assert_eq!(report.findings[0].row().rule, "skew-at-limit");
 /// ```
+///
+/// # Defaults
+///
+/// Only a refusal fails a check; warnings and notices do not. `Report::default()` has no findings,
+/// and so is allowed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 #[must_use]
@@ -134,13 +141,14 @@ impl<R> Finding<R> {
 }
 
 impl<R> Report<R> {
-    /// Returns `true` if no finding is a refusal.
+    /// Returns `true` if the check has passed: no finding is a refusal. The report can still have
+    /// warnings and notices.
     #[must_use]
     pub fn is_allowed(&self) -> bool {
         self.worst() < Some(Severity::Refusal)
     }
 
-    /// Returns the highest severity, or `None` without findings.
+    /// Returns the highest severity among the findings, or `None` if the report has no findings.
     #[must_use]
     pub fn worst(&self) -> Option<Severity> {
         self.findings.iter().map(|finding| finding.severity).max()

@@ -1,4 +1,5 @@
-//! Checks the version skew of a Kubernetes or OpenShift cluster. Start with [`version::check_skew`], which needs no feature.
+//! Checks the version skew of a Kubernetes or OpenShift cluster. Start with
+//! [`version::check_skew`], which needs no feature.
 //!
 //! ```
 //! use hcp_core::version::check_skew;
@@ -13,10 +14,9 @@
 //! | task | use | feature |
 //! | --- | --- | --- |
 //! | compare a control plane with its nodes | [`version::check_skew`] | |
-//! | check all components of a cluster, live or from files | `version::ClusterVersions` | `api`; live, `kube` |
+//! | check all components of a cluster | [`version::ClusterVersions`] | `api`; `kube` if live |
 //! | check whether a hosted cluster may be upgraded | [`upgrade::Fleet`] | `api` |
-//!
-//! Every check returns a [`Report`] of [`Finding`]s. A finding names the place, the broken [`Rule`] and the remedy.
+//! | read the result of a check | [`Report`] | |
 //!
 //! # Hosted control planes
 //!
@@ -38,18 +38,59 @@
 //! This program asks whether each hosted cluster may be upgraded:
 //!
 //! ```
+//! # #[cfg(all(feature = "api", feature = "yaml"))] {
 //! use hcp_core::upgrade::{Fleet, Release, UpgradePolicy};
 //!
 //! # let now = "2026-03-01T12:00:00Z".parse()?;
 //! # let text = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/data/preflight.yaml"));
 //! let fleet = Fleet::from_yaml(text)?; // or Fleet::read(&client).await?
-//! let target = Release::new("4.17.12", "quay.io/openshift-release-dev/ocp-release:4.17.12-x86_64")?;
+//! let image = "quay.io/openshift-release-dev/ocp-release:4.17.12-x86_64";
+//! let target = Release::new("4.17.12", image)?;
 //! for cluster in fleet.clusters() {
 //!     let check = cluster.check_upgrade(&target, &UpgradePolicy::default(), now);
 //!     println!("{check}"); // the findings, then the steps in order
 //! }
+//! # }
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
+//!
+//! # Supporting items
+//!
+//! ## Findings
+//!
+//! - A [`Finding`] is one problem in a report. It has a [`Severity`], a broken [`Rule`], and a
+//!   [`JsonPath`] of [`Step`]s to the field. [`FindingRow`] is a finding as plain text.
+//! - [`rules!`] defines the rules for a check of your own.
+//!
+//! ## Names in HyperShift
+//!
+//! - [`ClusterName`], [`control_plane_namespace`] and [`NameError`] validate the name of a hosted
+//!   cluster, and derive its control-plane namespace.
+//! - [`Operator`], [`OperatorError`], [`OPERATOR_NAMESPACE`] and [`SUPPORTED_VERSIONS`] describe
+//!   the HyperShift operator and the versions that it supports.
+//! - [`CAPI_PAUSED`], [`NODE_POOL`], [`OWN_REPLICAS`] and [`RUN_ANNOTATION`] are annotation keys.
+//!
+//! ## Values in objects
+//!
+//! - [`Time`] and [`GoDuration`] are timestamps and durations that keep their original text. Their
+//!   errors are [`TimeError`] and [`GoDurationError`].
+//! - [`parse_duration`] reads a duration from a user, such as `90s` or `2d`.
+//! - [`Other`] holds the fields that this crate does not model.
+//!
+//! ## Messages
+//!
+//! - [`Printable`] escapes control characters in untrusted text.
+//! - [`OtherCluster`] marks a printed command that acts on another cluster.
+//!
+//! ## Clients and credentials
+//!
+//! - `with_time_limit` adds a request timeout to a `kube::Client`, and `with_readable_times` drops
+//!   timestamps that `kube` cannot parse. Both need the feature `kube`.
+//! - `list_in_pages`, `list_within` and `ListError` list objects with bounded memory, and
+//!   `kube_error` classifies API errors. They need the feature `kube`.
+//! - `Reloading` (feature `reload`) reads a token or a certificate again when its file changes.
+//! - `ServerVerifier` (feature `tls`) trusts a self-signed server certificate.
+//! - [`user_agent`] has the `User-Agent` header that the `hcp` crates send.
 //!
 //! # Add the crate
 //!

@@ -53,20 +53,25 @@ impl FleetError {
 }
 
 impl Fleet {
-    /// Reads all hosted clusters, their node pools and the operator's `ConfigMap` from a management cluster.
+    /// Reads all hosted clusters, their node pools and the operator's `ConfigMap` from a management
+    /// cluster.
     ///
-    /// This needs the permission to list `hostedclusters` and `nodepools`, and to get the `ConfigMap` `supported-versions` in the namespace
-    /// `hypershift`. If the `ConfigMap` cannot be read, [`Fleet::operator`] is `None`, and you can set it yourself. Without the permission
-    /// to list `statefulsets` in all namespaces, each check says that the members of etcd are unknown.
+    /// The client needs the permission to list `hostedclusters` and `nodepools`, and to get the
+    /// `ConfigMap` `supported-versions` in the namespace `hypershift`. If the `ConfigMap` cannot be
+    /// read, [`Fleet::operator`] is `None`, and you can set that field yourself. Without the
+    /// permission to list `statefulsets` in all namespaces, each upgrade check reports that the
+    /// etcd members are unknown.
     ///
     /// # Errors
     ///
-    /// Returns an error if the objects cannot be listed. Single objects that cannot be read are in [`Fleet::unreadable`].
+    /// Returns an error if the objects cannot be listed. A single unreadable object causes no
+    /// error, and is listed in [`Fleet::unreadable`].
     pub async fn read(client: &Client) -> Result<Self, FleetError> {
         Self::read_from(client, None).await
     }
 
-    /// Reads the hosted clusters of one namespace, as in [`Self::read`].
+    /// Reads the hosted clusters and node pools in one namespace of a management cluster.
+    /// [`Self::read`] lists the permissions.
     ///
     /// # Errors
     ///

@@ -15,19 +15,55 @@ use crate::platform::Architecture;
 use crate::version::ReleaseVersion;
 use crate::{JsonPath, control_plane_namespace};
 
-/// The hosted clusters of a management cluster, with their node pools and their operator.
+/// The hosted clusters of a management cluster, with their node pools and the HyperShift operator.
+/// This is the input for upgrade checks.
+///
+/// Read a live management cluster with `read` (feature `kube`), or saved objects with `from_yaml`
+/// (feature `yaml`). Then call [`Cluster::check_upgrade`] for each cluster.
+///
+/// ```
+/// # #[cfg(feature = "yaml")] {
+/// use hcp_core::upgrade::{Fleet, Release, UpgradePolicy};
+///
+/// # let now = "2026-03-01T12:00:00Z".parse()?;
+/// # let text = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/data/preflight.yaml"));
+/// let fleet = Fleet::from_yaml(text)?;
+/// let image = "quay.io/openshift-release-dev/ocp-release:4.17.12-x86_64";
+/// let target = Release::new("4.17.12", image)?;
+/// let mut refused = Vec::new();
+/// for cluster in fleet.clusters() {
+///     if !cluster.check_upgrade(&target, &UpgradePolicy::default(), now).is_allowed() {
+///         refused.push(cluster.name());
+///     }
+/// }
+/// assert!(!refused.is_empty());
+/// # }
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+///
+/// # Defaults
+///
+/// - The operator is expected in the namespace `hypershift`; otherwise set [`Self::operator`].
+/// - [`Self::complete`] is `true` for a live cluster, and `false` for files and objects.
+/// - A request to a live cluster has a timeout of 60 seconds.
+/// - The default [`UpgradePolicy`](super::UpgradePolicy) accepts no risk, and has no update graph
+///   and no intermediate releases.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Fleet {
-    /// The operator, as its `ConfigMap` [`SUPPORTED_VERSIONS`] describes it. No upgrade is allowed without it.
+    /// The HyperShift operator, as its `ConfigMap` [`SUPPORTED_VERSIONS`] describes it. If this is
+    /// `None`, every upgrade is refused.
     ///
-    /// Only a `ConfigMap` in the namespace [`OPERATOR_NAMESPACE`] counts. Set this field if your operator runs elsewhere.
+    /// Only a `ConfigMap` in the namespace [`OPERATOR_NAMESPACE`] is read. Set this field if your
+    /// operator runs in another namespace.
     pub operator: Option<Operator>,
-    /// `true` if the fleet holds all node pools that exist. A cluster without node pools then really has none.
+    /// `true` if the input has all node pools that exist.
     ///
-    /// Otherwise no upgrade of such a cluster is allowed, because its node pools may be missing from the input.
+    /// If this is `false`, the upgrade of a cluster without node pools is refused, because its node
+    /// pools may only be missing from the input.
     pub complete: bool,
-    /// The objects that cannot be used. Each makes the check of a cluster in [`Self::clusters`] fail.
+    /// The objects that could not be read. Each such object fails the upgrade check of a cluster in
+    /// [`Self::clusters`].
     pub unreadable: Vec<ReadError>,
     /// The problem of the operator's `ConfigMap`.
     operator_error: Option<ReadError>,
@@ -69,7 +105,7 @@ pub struct Cluster<'a> {
 }
 
 impl Fleet {
-    /// Reads a fleet from YAML. These commands write such a text:
+    /// Reads a fleet from YAML documents. These commands print the required objects:
     ///
     /// ```text
     /// oc get hostedclusters,nodepools -A -o yaml --show-managed-fields
@@ -79,21 +115,21 @@ impl Fleet {
     /// oc get statefulsets -A --field-selector metadata.name=etcd -o yaml
     /// ```
     ///
-    /// An object that cannot be read only affects its own cluster.
+    /// An object that cannot be read fails only the check of its own cluster.
     ///
     /// # Errors
     ///
-    /// Returns an error if there is no `HostedCluster` that can be read.
+    /// Returns an error if the text has no readable `HostedCluster`.
     #[cfg(feature = "yaml")]
     pub fn from_yaml(text: &str) -> Result<Self, NoHostedCluster> {
         Self::from_input(&crate::input::Input::from_text(text))
     }
 
-    /// Does the same as [`Self::from_yaml`] for files and directories.
+    /// Reads a fleet from files and directories. [`Self::from_yaml`] lists the required objects.
     ///
     /// # Errors
     ///
-    /// Returns an error if there is no `HostedCluster` that can be read.
+    /// Returns an error if the input has no readable `HostedCluster`.
     #[cfg(feature = "yaml")]
     pub fn from_input(input: &crate::input::Input) -> Result<Self, NoHostedCluster> {
         let is_needless = |error: &ReadError| {
@@ -113,7 +149,10 @@ impl Fleet {
         Ok(fleet)
     }
 
-    /// Collects objects. Objects of other kinds are ignored.
+    /// Builds a fleet from parsed objects.
+    ///
+    /// The fleet uses hosted clusters, node pools, etcd's `StatefulSet`s, and the operator's
+    /// `ConfigMap` and Deployment. Other objects are ignored. Errors go to [`Self::unreadable`].
     #[must_use]
     pub fn from_objects(objects: impl IntoIterator<Item = Result<ApiObject, ReadError>>) -> Self {
         let (mut clusters, mut pools) = (Vec::new(), Vec::new());
@@ -162,7 +201,8 @@ impl Fleet {
 
     /// Returns the hosted clusters, sorted by namespace and name.
     ///
-    /// The last ones stand for unreadable objects that belong to none of the others, so that a loop misses nothing.
+    /// An unreadable object that belongs to no known cluster gets an entry of its own at the end,
+    /// with an error in [`Cluster::hosted_cluster`]. So a loop over the clusters misses no error.
     pub fn clusters(&self) -> impl Iterator<Item = Cluster<'_>> {
         let readable = self.clusters.iter().map(|cluster| {
             let (namespace, name) = (&cluster.metadata.namespace, cluster.metadata.name.as_deref());

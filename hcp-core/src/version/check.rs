@@ -215,15 +215,11 @@ crate::rules! {
     }
 }
 
-/// Checks whether nodes may run under a control plane, by the version skew policy of Kubernetes.
+/// Checks whether nodes may run under a control plane, by the Kubernetes version skew policy.
 ///
-/// Each argument is a version of `OpenShift` (`4.17.3`, `4.17`), a version of Kubernetes
-/// (`v1.30.2-eks-1234`, `v1.29.5+k3s1`, `1.30`), or an image whose tag is such a version. The two
-/// kinds can be mixed. If the versions cannot be compared, as for an image with only a digest, the
-/// report has a refusal that says why.
-///
-/// Some `HyperShift` operators support less than Kubernetes does: see
-/// [`SkewPolicy`](super::SkewPolicy).
+/// Each argument is an OpenShift version (`4.17.3`, `4.17`), a Kubernetes version
+/// (`v1.30.2-eks-1234`, `v1.29.5+k3s1`, `1.30`), or an image whose tag is such a version. You can
+/// compare an OpenShift version with a Kubernetes version.
 ///
 /// ```
 /// use hcp_core::version::check_skew;
@@ -235,6 +231,20 @@ crate::rules! {
 ///      bring the nodes to 4.14 or newer\n",
 /// );
 /// ```
+///
+/// # Defaults
+///
+/// The policy has no settings:
+///
+/// - Nodes may be up to three minor versions behind the control plane. Kubelets before Kubernetes
+///   1.25 may be only two behind. Nodes at that limit get a notice.
+/// - Nodes with a newer minor version than the control plane are refused. A newer OpenShift patch
+///   version only gets a warning.
+/// - If the versions cannot be compared, as for an image with only a digest, the report has a
+///   refusal that says why.
+///
+/// Some HyperShift operators support less skew than Kubernetes does: see
+/// [`SkewPolicy`](super::SkewPolicy).
 pub fn check_skew(control_plane: &str, nodes: &str) -> Report<SkewRule> {
     let mut findings = Vec::new();
     let control_plane = read("control plane", control_plane, &mut findings);

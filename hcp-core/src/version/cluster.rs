@@ -10,8 +10,11 @@ use super::check::SkewRule;
 use super::role::{Role, control_plane_node, versions_in};
 use crate::Finding;
 
-/// The versions of all components that the version skew policy of Kubernetes names. They fit into a
-/// custom resource.
+/// The versions of a cluster's components, for a check against the Kubernetes version skew policy.
+///
+/// Read the versions from a live cluster with `read` (feature `kube`), or from saved `kubectl`
+/// output with `from_files` (feature `yaml`). You can also fill the fields yourself, and store the
+/// type in a custom resource.
 ///
 /// ```
 /// use hcp_core::version::{ClusterVersions, SkewVerdict};
@@ -24,6 +27,14 @@ use crate::Finding;
 /// let status = versions.assess(Some("1.32"));
 /// assert_eq!((status.verdict, status.minor_versions_behind), (SkewVerdict::Refused, Some(3)));
 /// ```
+///
+/// # Defaults
+///
+/// `ClusterVersions::default()` has no versions. A check needs at least one API server and one
+/// kubelet; otherwise its verdict is `unknown`. The other components are optional. Kubelets and
+/// kube-proxy may be up to three minor versions behind the API servers, or two before Kubernetes
+/// 1.25. API servers may differ by one minor version, and the scheduler and the controller managers
+/// may be one behind.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(description = "The versions of the components of a Kubernetes cluster.")]
 #[serde(default)]
@@ -74,8 +85,11 @@ impl VersionConflict {
 }
 
 impl ClusterVersions {
-    /// Adds a Node, a Pod or `DaemonSet` of `kube-system`, the output of `kubectl version -o json`, or the answer
-    /// of `/version`. Other objects have no version. An object replaces its earlier state.
+    /// Adds the versions that one JSON object contains.
+    ///
+    /// The object can be a Node, a Pod or `DaemonSet` in `kube-system`, the output of
+    /// `kubectl version -o json`, or the response of `/version`. Other objects are ignored. If you
+    /// add the same object again, its new versions replace the old versions.
     pub fn add(&mut self, object: &Value) {
         self.control_plane_nodes.extend(control_plane_node(object).map(str::to_owned));
         for (role, name, version) in versions_in(object) {
@@ -83,11 +97,14 @@ impl ClusterVersions {
         }
     }
 
-    /// Reads the versions of a running cluster. Without the permission to list the pods of
-    /// `kube-system`, it knows only the API server that answers, and the kubelets.
+    /// Reads the component versions from a running cluster.
+    ///
+    /// The client needs the permission to list nodes. Without the permission to list the pods in
+    /// `kube-system`, the result has only the kubelets and the API server that has responded.
     ///
     /// # Errors
-    /// A request has failed. The permission `list` for `nodes` is required.
+    ///
+    /// Returns an error if a request fails, except for a forbidden list of pods.
     #[cfg(feature = "kube")]
     pub async fn read(client: &kube::Client) -> Result<Self, kube::Error> {
         use k8s_openapi::api::core::v1::{Node, Pod};

@@ -11,9 +11,11 @@ use super::skew::oldest_kubelet;
 use crate::{Finding, JsonPath, Printable, Report, Severity};
 
 impl ClusterVersions {
-    /// Checks the version skew policy of Kubernetes. With a `target`, it also checks that the API
-    /// servers may get that version next. Each pair of known versions is judged. A version that is
-    /// needed and unknown is a refusal, which [`Report::verdict`] tells from a broken policy.
+    /// Checks the known versions against the Kubernetes version skew policy.
+    ///
+    /// With a `target` such as `1.32`, the check also tests whether the API servers may be upgraded
+    /// to that version next. If a required version is unknown, the report has a refusal. Use
+    /// [`Report::verdict`] to distinguish an unknown version from a policy violation.
     pub fn check(&self, target: Option<&str>) -> Report<SkewRule> {
         let mut findings = self.skipped.clone();
         findings.extend(self.conflicts.iter().map(VersionConflict::finding));

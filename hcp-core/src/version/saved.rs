@@ -11,16 +11,19 @@ use crate::input::{Document, Input, InputError, InputRule, Place};
 use crate::{Finding, JsonPath, Severity};
 
 impl ClusterVersions {
-    /// Reads files, directories, and standard input for `-`, with the output of `kubectl version`,
-    /// `kubectl get nodes`, `kubectl get pods,daemonsets -o json`, `kubectl cluster-info dump` or `/version`.
+    /// Reads the component versions from saved `kubectl` output.
     ///
-    /// [`Self::check`] names the parts that were not understood, and refuses files that
+    /// Each path is a file, a directory, or `-` for standard input. The files can contain the
+    /// output of `kubectl version`, `kubectl get nodes`, `kubectl get pods,daemonsets -o json`,
+    /// `kubectl cluster-info dump` or `/version`.
+    ///
+    /// [`Self::check`] later reports any input that was not understood, and refuses files that
     /// contradict each other.
     ///
     /// # Errors
     ///
-    /// Returns an error if a file is unreadable or damaged. A damaged file in a directory is only
-    /// an error if it seems to hold versions.
+    /// Returns an error if a file is unreadable or damaged. A damaged file in a directory causes an
+    /// error only if the file seems to contain versions.
     pub fn from_files(
         paths: impl IntoIterator<Item = impl AsRef<Path>>,
     ) -> Result<Self, InputError> {

@@ -57,7 +57,10 @@ pub struct SkewFinding {
 }
 
 impl Report<SkewRule> {
-    /// Tells a broken policy from a check that lacks a version. [`Self::is_allowed`] is `false` for both.
+    /// Returns whether the version skew is allowed, refused or unknown.
+    ///
+    /// [`Self::is_allowed`] returns `false` both for a policy violation and for a missing version.
+    /// The verdict distinguishes these two cases.
     #[must_use]
     pub fn verdict(&self) -> SkewVerdict {
         let mut refusals = self.findings.iter().filter(|it| it.severity == Severity::Refusal);
@@ -84,7 +87,8 @@ impl SkewRule {
 }
 
 impl ClusterVersions {
-    /// Does the same as [`Self::check`], and returns a status that you can store.
+    /// Checks the version skew as [`Self::check`] does, and returns a serializable result, for
+    /// example for the status of a custom resource.
     #[must_use]
     pub fn assess(&self, target: Option<&str>) -> SkewStatus {
         let report = self.check(target);
