@@ -1,4 +1,5 @@
-//! Filters Prometheus metrics with relabel rules, before they are scraped. Start with [`layer::FilterLayer`] of the feature `layer`.
+//! Filters Prometheus metrics with relabel rules, before they are scraped. Start with
+//! [`layer::FilterLayer`], which needs the feature `layer`.
 //!
 //! ```
 //! # #[cfg(feature = "layer")] {
@@ -19,6 +20,7 @@
 //! | --- | --- | --- |
 //! | filter the `/metrics` of your own server | [`layer::FilterLayer`] | `layer` |
 //! | filter between Prometheus and its targets | [`proxy::ProxyService`] | `proxy` |
+//! | write a relabel rule, or read rules from YAML | [`relabel::Rule`] | `yaml` for YAML |
 //! | compile relabel rules | [`relabel::Rules`] | |
 //! | filter one payload | [`exposition::filter`] | |
 //!
@@ -55,6 +57,24 @@
 //! | create monitors and dashboards for a control plane | [`monitors`], [`dashboards`] |
 //! | run the proxy without a server of your own | `proxy::serve` |
 //!
+//! # Supporting items
+//!
+//! ## Labels
+//!
+//! - [`Labels`] owns the labels of one series, and [`LabelsView`] borrows them.
+//! - [`NameScheme`] selects UTF-8 or legacy names for metrics and labels.
+//! - [`LabelCompat`] selects whether rules see `le` and `quantile` as in Prometheus 2 or 3.
+//!
+//! ## Hosted clusters
+//!
+//! [`HostedClusterRef`] names the cluster for monitors and dashboards. [`ClusterError`] reports an
+//! invalid name or id.
+//!
+//! ## Scrape limits
+//!
+//! `ScrapeLimit` is a limit of a scrape job, such as `sample_limit`. `ExceededLimit` reports a
+//! payload that exceeds such a limit. Both need the feature `files` or `usage`.
+//!
 //! # Add the crate
 //!
 //! ```toml
@@ -75,10 +95,11 @@
 //! | `schemars` | no | `JsonSchema` for [`relabel::Rule`], for your custom resources |
 //! | `usage` | no | the module `usage`, with a parser for PromQL |
 //!
-//! Without `files` and `proxy`, the crate does no I/O. Only the proxy, and a layer with sums, read a clock. The proxy installs no crypto provider, subscriber or signal handler, and leaves no task
+//! Without `files` and `proxy`, the crate does no I/O. Only the proxy, and a layer with sums, read
+//! a clock. The proxy installs no crypto provider, subscriber or signal handler, and leaves no task
 //! running.
 //!
-//! The crates whose types are in signatures are re-exported.
+//! The crates whose types are in signatures are re-exported, such as `hcp_core` and `http`.
 
 #![cfg_attr(docsrs, feature(doc_cfg))]
 #![cfg_attr(

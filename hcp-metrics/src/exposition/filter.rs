@@ -205,7 +205,10 @@ impl Filter {
     }
 }
 
-/// Filters a whole exposition.
+/// Applies relabel rules to a complete `/metrics` payload in a text format. Returns the filtered
+/// text, and the counts of kept and dropped samples.
+///
+/// Use [`Filter`] for a payload that arrives in chunks.
 ///
 /// ```
 /// use hcp_metrics::exposition::{FilterOptions, filter};
@@ -218,9 +221,21 @@ impl Filter {
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 ///
+/// # Defaults
+///
+/// With `FilterOptions::default()`:
+///
+/// - The payload is read as Prometheus' text format. For OpenMetrics, set
+///   [`FilterOptions::format`].
+/// - A malformed line, or a line longer than 1 MiB, fails the whole payload.
+/// - No target labels are added, so the rules do not see the scraper's `job` or `instance`.
+/// - The rules see `le` and `quantile` as in Prometheus 3, such as `1.0` for `1`.
+/// - Series that the rules make equal are all kept, and counted in [`Counts::collisions`].
+///
 /// # Errors
 ///
-/// The errors of [`Filter::push`] and [`Filter::finish`].
+/// Returns an error if a line is malformed or exceeds a limit, or if an OpenMetrics payload does
+/// not end with `# EOF`.
 pub fn filter(
     rules: &Rules,
     options: &FilterOptions,

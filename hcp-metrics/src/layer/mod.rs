@@ -53,7 +53,8 @@ use crate::transfer::sum_log::SumLog;
 
 type BoxError = Box<dyn std::error::Error + Send + Sync>;
 
-/// Filters the responses for `/metrics`. All clones share the rules.
+/// A `tower` layer that applies relabel rules to your server's `/metrics` responses. All clones of
+/// a layer share the same rules.
 ///
 /// ```
 /// use axum::{Router, body::to_bytes, http::Request, routing::get};
@@ -70,6 +71,17 @@ type BoxError = Box<dyn std::error::Error + Send + Sync>;
 /// assert_eq!(to_bytes(response.into_body(), 1024).await?, "up 1\n");
 /// # Ok(()) }
 /// ```
+///
+/// # Defaults
+///
+/// | setting | default |
+/// | --- | --- |
+/// | [filtered path](Self::with_path) | `/metrics`; other paths are unchanged |
+/// | [size limit for the filtered response](Self::with_max_kept_bytes) | 64 MiB |
+/// | [unknown content type](Self::with_fallback) | the scrape fails with status 500 |
+/// | [malformed line, or line over 1 MiB](Self::with_options) | the scrape fails with status 500 |
+/// | [target labels such as `job`](Self::with_options) | none, so the rules do not see them |
+/// | [summed metric families](Self::with_sums) | none |
 #[derive(Clone, Debug)]
 pub struct FilterLayer {
     rules: Arc<Mutex<Arc<ActiveRules>>>,
@@ -103,7 +115,7 @@ struct Settings {
 }
 
 impl FilterLayer {
-    /// Creates a layer that applies these rules.
+    /// Creates a layer that applies `rules` to the responses for `/metrics`.
     #[must_use]
     pub fn new(rules: Rules) -> Self {
         let settings = Settings {
@@ -116,42 +128,49 @@ impl FilterLayer {
         Self { rules, settings: Arc::new(settings) }
     }
 
-    /// Sets the path to filter, by default `/metrics`. Slashes at its ends do not count.
+    /// Sets the request path whose responses are filtered. The default is `/metrics`. Leading and
+    /// trailing slashes are ignored.
     ///
-    /// Give the path that the layer sees: a nested router of axum has removed its prefix.
+    /// Inside a nested axum router, give the path without the router's prefix, because axum removes
+    /// the prefix before the layer sees the request.
     #[must_use]
     pub fn with_path(mut self, path: impl Into<String>) -> Self {
         Arc::make_mut(&mut self.settings).path = path.into();
         self
     }
 
-    /// Sets the options of the filter. The format is always that of the response.
+    /// Sets the filter options, such as the target labels and the handling of malformed lines.
     /// [`FilterOptions`] lists the defaults.
+    ///
+    /// The layer ignores [`FilterOptions::format`], and uses the format of each response.
     #[must_use]
     pub fn with_options(mut self, options: FilterOptions) -> Self {
         Arc::make_mut(&mut self.settings).options = options;
         self
     }
 
-    /// Sets the format of a response with an unknown content type, as `fallback_scrape_protocol` in Prometheus. By default, such a scrape fails.
+    /// Sets the format to assume if a response has an unknown `Content-Type`, like
+    /// `fallback_scrape_protocol` in Prometheus. By default, such a scrape fails.
     #[must_use]
     pub fn with_fallback(mut self, format: Format) -> Self {
         Arc::make_mut(&mut self.settings).fallback = Some(format);
         self
     }
 
-    /// Limits the kept samples of one response, before compression. The default is 64 MiB.
+    /// Limits the size of one filtered response, before compression. A larger response fails with
+    /// status 500. The default is 64 MiB.
     #[must_use]
     pub fn with_max_kept_bytes(mut self, bytes: usize) -> Self {
         Arc::make_mut(&mut self.settings).max_kept_bytes = bytes;
         self
     }
 
-    /// Adds up the series of these families that the rules make equal. By default, nothing is summed.
+    /// Aggregates the metric families that `sums` names: series that have the same labels after
+    /// relabelling are added up to one series. By default, nothing is summed.
     ///
-    /// The totals begin at zero, and grow as their inputs do. All clones of the layer share the
-    /// totals, so use the layer for only one registry. The layer then asks for a text format, which
-    /// has no native histograms.
+    /// Each total begins at zero, and grows by the increase of its input series. All clones of the
+    /// layer share the totals, so use the layer for only one registry. With sums, the layer asks
+    /// your server for a text format, which has no native histograms.
     ///
     /// ```
     /// use hcp_metrics::exposition::Sums;
@@ -170,8 +189,11 @@ impl FilterLayer {
         self
     }
 
-    /// Replaces the rules of all services of this layer. Running scrapes keep the old rules.
-    /// If the rules differ, the totals of [`Self::with_sums`] begin at zero again.
+    /// Replaces the relabel rules at runtime, in all clones of this layer and all services that it
+    /// wraps. Scrapes in progress keep the old rules.
+    ///
+    /// If the new rules differ from the old rules, the totals of [`Self::with_sums`] restart at
+    /// zero.
     pub fn set_rules(&self, rules: Rules) {
         let mut active = self.rules.lock().unwrap_or_else(PoisonError::into_inner);
         let mut memory = active.memory.clone();

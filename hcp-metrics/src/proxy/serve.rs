@@ -164,9 +164,11 @@ async fn requests(
 }
 
 impl ProxyService {
-    /// Checks all certificates of targets, and those of the server, without waiting for their next use.
+    /// Reloads changed TLS certificate files now, for all targets and for `server`. Without this
+    /// call, the files are checked at their next use.
     ///
-    /// If a certificate is invalid, the previous one stays in use. The errors are logged, counted and returned.
+    /// If a new certificate is invalid, the previous certificate stays in use. Each such error is
+    /// logged, counted in the proxy's metrics, and returned.
     pub fn reload_certificates(&self, server: Option<&ServerTls>) -> Vec<TlsError> {
         let targets = self.config().target_tls();
         let results = targets.iter().map(TargetTls::reload);
@@ -185,7 +187,8 @@ impl ProxyService {
         errors
     }
 
-    /// Calls [`Self::reload_certificates`] regularly until `shutdown`.
+    /// Returns a future that reloads changed TLS certificates once in each `period`, until
+    /// `shutdown` is cancelled. See [`Self::reload_certificates`].
     pub fn keep_certificates(
         &self,
         period: Duration,

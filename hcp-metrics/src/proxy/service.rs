@@ -33,7 +33,50 @@ use super::parameters;
 use super::pump::{Ask, Pump};
 use super::routes;
 
-/// The proxy as a [`Service`] for your own server. All clones share the configuration and the metrics.
+/// A scrape proxy that applies relabel rules between Prometheus and its targets.
+///
+/// Mount this [`Service`] in your own server, or run it with [`serve`](super::serve()). A component
+/// is a named [`Endpoint`]: a group of targets with their rules. All clones of the service share
+/// the configuration and the proxy's own metrics.
+///
+/// ```
+/// use axum::{Router, body::to_bytes, http::Request};
+/// use hcp_metrics::proxy::{Endpoint, ProxyConfig, ProxyMetrics, ProxyService, Target};
+/// use hcp_metrics::relabel::{Rule, Rules};
+/// use hcp_metrics::tower_service::Service;
+///
+/// # #[tokio::main] async fn main() -> Result<(), Box<dyn std::error::Error>> {
+/// # let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
+/// # let url = format!("http://{}/metrics", listener.local_addr()?);
+/// # let metrics = axum::routing::get(async || "go_threads 9\nup 1\n");
+/// # let exporter: Router = Router::new().route("/metrics", metrics);
+/// # tokio::spawn(async move { axum::serve(listener, exporter).await });
+/// let target = Target::new(&url)?; // serves "go_threads 9\nup 1\n"
+/// let rules = Rules::compile(&[Rule::drop_names("go_.*")])?;
+/// let config = ProxyConfig::default().with_endpoint("etcd", Endpoint::new([target], rules));
+/// let proxy = ProxyService::new(config, ProxyMetrics::default())?;
+/// let mut app: Router = Router::new().route_service("/metrics/etcd", proxy); // for axum::serve
+///
+/// let response = app.call(Request::get("/metrics/etcd").body(String::new())?).await?;
+/// assert_eq!(to_bytes(response.into_body(), 1024).await?, "up 1\n");
+/// # Ok(()) }
+/// ```
+///
+/// # Defaults
+///
+/// | setting | default |
+/// | --- | --- |
+/// | scrape timeout | 10 s; a scraper's shorter timeout overrides it |
+/// | size of a target's response, decompressed | at most 256 MiB |
+/// | samples in a filtered response | at most 1,000,000 |
+/// | concurrent scrapes | at most 32 |
+/// | authentication of scrapers | none |
+/// | malformed line or unknown content type | the scrape of that target fails |
+/// | `honor_labels` | `false` |
+///
+/// [`Limits`] has all limits. [`ProxyConfig`] and [`Endpoint`] have the other settings.
+///
+/// # Responses
 ///
 /// | request | response |
 /// | --- | --- |
@@ -47,20 +90,9 @@ use super::routes;
 /// | all targets failed, or the response exceeds a limit | 502 |
 /// | too many scrapes at the same time | 503 |
 ///
-/// If the body returns an error, your server must close the connection (HTTP/1.1) or reset the stream (HTTP/2), as hyper does. If you use client
-/// certificates, your server must also add a [`ClientCertificate`] to the extensions of requests.
-///
-/// ```no_run
-/// use hcp_metrics::proxy::{Endpoint, ProxyConfig, ProxyMetrics, ProxyService, Target};
-/// use hcp_metrics::relabel::{Rule, Rules};
-///
-/// # async fn example(listener: tokio::net::TcpListener) -> Result<(), Box<dyn std::error::Error>> {
-/// let rules = Rules::compile(&[Rule::drop_names("go_.*")])?;
-/// let etcd = Endpoint::new([Target::new("http://127.0.0.1:2381/metrics")?], rules);
-/// let proxy = ProxyService::new(ProxyConfig::default().with_endpoint("etcd", etcd), ProxyMetrics::default())?;
-/// axum::serve(listener, axum::Router::new().route_service("/metrics/etcd", proxy)).await?;
-/// # Ok(()) }
-/// ```
+/// If the response body returns an error, your server must close the connection (HTTP/1.1) or reset
+/// the stream (HTTP/2), as hyper does. If you require client certificates, your server must also
+/// add a [`ClientCertificate`] to the extensions of each request.
 #[derive(Clone)]
 pub struct ProxyService {
     shared: Arc<Shared>,
@@ -99,7 +131,8 @@ struct Refusal {
 }
 
 impl ProxyService {
-    /// Creates the service.
+    /// Creates a proxy for the components in `config`. The proxy counts its own scrapes and errors
+    /// in `metrics`.
     ///
     /// # Errors
     ///
@@ -113,17 +146,19 @@ impl ProxyService {
         })
     }
 
-    /// Replaces the whole configuration. Running scrapes continue with the old one.
+    /// Replaces the proxy's whole configuration at runtime. Scrapes in progress keep the old
+    /// configuration.
     ///
     /// # Errors
     ///
-    /// Returns an error, and keeps the old configuration, if the new one is invalid.
+    /// Returns an error, and keeps the old configuration, if the new configuration is invalid.
     pub fn set_config(&self, config: ProxyConfig) -> Result<(), ConfigError> {
         config.check()?;
         self.change(|_| Ok(config))
     }
 
-    /// Replaces the rules of a component. Running scrapes continue with the old rules.
+    /// Replaces the relabel rules of one component at runtime. Scrapes in progress keep the old
+    /// rules.
     ///
     /// # Errors
     ///
@@ -132,21 +167,24 @@ impl ProxyService {
         self.change(|config| config.changed(component, |endpoint| endpoint.set_rules(rules)))
     }
 
-    /// Replaces the targets of a component. Running scrapes continue with the old targets.
+    /// Replaces the scrape targets of one component at runtime. Scrapes in progress keep the old
+    /// targets.
     ///
     /// # Errors
     ///
-    /// Returns an error, and keeps the old targets, if the component does not exist or a target is invalid.
+    /// Returns an error, and keeps the old targets, if the component does not exist or a target is
+    /// invalid.
     pub fn set_targets(&self, component: &str, targets: Vec<Target>) -> Result<(), ConfigError> {
         self.change(|config| config.changed(component, |endpoint| endpoint.set_targets(targets)))
     }
 
-    /// Replaces the targets, the rules and the options of a component at once. Running scrapes
-    /// continue with the old endpoint.
+    /// Replaces the targets, the rules and the options of one component in a single step. Scrapes
+    /// in progress keep the old endpoint.
     ///
     /// # Errors
     ///
-    /// Returns an error, and keeps the old endpoint, if the component does not exist or a target is invalid.
+    /// Returns an error, and keeps the old endpoint, if the component does not exist or a target is
+    /// invalid.
     pub fn set_endpoint(&self, component: &str, endpoint: Endpoint) -> Result<(), ConfigError> {
         self.change(|config| config.changed(component, |old| *old = endpoint))
     }

@@ -77,7 +77,8 @@ pub struct Change {
 }
 
 impl Rules {
-    /// Applies the rules to a copy of `labels`, and records what each of them read and did.
+    /// Explains why a series is kept, changed or dropped: the result lists what each rule has read
+    /// and done. `labels` is not changed.
     ///
     /// ```
     /// use hcp_metrics::Labels;

@@ -2,9 +2,30 @@
 
 use super::Action;
 
-/// A relabel rule as an operator wrote it. `None` stands for a field that was left out, which is not the same as an empty field.
+/// One Prometheus relabel rule, as in `metric_relabel_configs`. The rule is not validated until
+/// [`Rules::compile`](super::Rules::compile) is called.
 ///
-/// serde reads and writes it as a [`RelabelConfig`](super::RelabelConfig), for custom resources. It also reads Prometheus' spelling.
+/// ```
+/// use hcp_metrics::relabel::{Action, Rule, Rules};
+///
+/// let rule = Rule::new(Action::Drop).with_source_labels(["job"]).with_regex("test-.*");
+/// let rules = Rules::compile(&[rule])?;
+/// assert!(rules.keep(&[("__name__", "up"), ("job", "etcd")].as_slice().into()));
+/// assert!(!rules.keep(&[("__name__", "up"), ("job", "test-1")].as_slice().into()));
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+///
+/// # Defaults
+///
+/// As in Prometheus, the action is `replace`, the separator is `;`, the regex is `(.*)`, and the
+/// replacement is `$1`. A field that is `None` was omitted, which is not the same as an empty
+/// field.
+///
+/// # Formats
+///
+/// serde reads and writes a rule as a [`RelabelConfig`](super::RelabelConfig), with keys such as
+/// `sourceLabels`, for custom resources. serde also reads Prometheus' keys, such as
+/// `source_labels`.
 ///
 /// Source: Prometheus, `relabel_config`; prometheus-operator, `RelabelConfig`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -27,25 +48,25 @@ pub struct Rule {
 }
 
 impl Rule {
-    /// Creates a rule with this action and without any other field.
+    /// Creates a rule with the given action. All other fields have their defaults.
     #[must_use]
     pub fn new(action: Action) -> Self {
         Self { action, ..Self::default() }
     }
 
-    /// Creates a rule that drops every series whose name matches.
+    /// Creates a rule that drops every series whose whole metric name matches `regex`.
     #[must_use]
     pub fn drop_names(regex: impl Into<String>) -> Self {
         Self::new(Action::Drop).with_source_labels(["__name__"]).with_regex(regex)
     }
 
-    /// Creates a rule that drops every series whose name does not match.
+    /// Creates a rule that keeps only the series whose whole metric name matches `regex`.
     #[must_use]
     pub fn keep_names(regex: impl Into<String>) -> Self {
         Self::new(Action::Keep).with_source_labels(["__name__"]).with_regex(regex)
     }
 
-    /// Sets [`Self::source_labels`].
+    /// Sets the labels whose values the rule joins and reads. By default, the rule reads no label.
     #[must_use]
     pub fn with_source_labels<N: Into<String>>(
         mut self,
@@ -55,35 +76,37 @@ impl Rule {
         self
     }
 
-    /// Sets [`Self::separator`].
+    /// Sets the text between the joined values of the source labels. The default is `;`.
     #[must_use]
     pub fn with_separator(mut self, separator: impl Into<String>) -> Self {
         self.separator = Some(separator.into());
         self
     }
 
-    /// Sets [`Self::regex`].
+    /// Sets the regular expression, in Go's syntax (RE2). The expression must match the whole text.
+    /// The default is `(.*)`.
     #[must_use]
     pub fn with_regex(mut self, regex: impl Into<String>) -> Self {
         self.regex = Some(regex.into());
         self
     }
 
-    /// Sets [`Self::modulus`].
+    /// Sets the number of shards for [`Action::HashMod`], which has no default.
     #[must_use]
     pub const fn with_modulus(mut self, modulus: u64) -> Self {
         self.modulus = modulus;
         self
     }
 
-    /// Sets [`Self::target_label`].
+    /// Sets the label that the rule writes, or with which the rule compares the source labels.
     #[must_use]
     pub fn with_target_label(mut self, name: impl Into<String>) -> Self {
         self.target_label = name.into();
         self
     }
 
-    /// Sets [`Self::replacement`].
+    /// Sets the template for the value that the rule writes. `$1` and `${name}` insert the groups
+    /// that the regex has captured. The default is `$1`.
     #[must_use]
     pub fn with_replacement(mut self, template: impl Into<String>) -> Self {
         self.replacement = Some(template.into());

@@ -41,7 +41,26 @@ pub enum Verdict {
     NoLabels,
 }
 
-/// A compiled list of rules. It never changes, is cheap to clone, and can be shared between threads.
+/// A compiled list of Prometheus relabel rules. The list is immutable, cheap to clone, and can be
+/// shared between threads.
+///
+/// ```
+/// use hcp_metrics::Labels;
+/// use hcp_metrics::relabel::{Rule, Rules, Verdict};
+///
+/// let rules = Rules::compile(&[Rule::keep_names("etcd_.*"), Rule::drop_names(".*_bucket")])?;
+/// let mut labels = Labels::from_iter([("__name__", "etcd_server_has_leader")]);
+/// assert_eq!(rules.apply(&mut labels), Verdict::Keep);
+/// let mut labels = Labels::from_iter([("__name__", "etcd_request_seconds_bucket")]);
+/// assert_eq!(rules.apply(&mut labels), Verdict::Drop(1)); // the second rule
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+///
+/// # Defaults
+///
+/// The rules run in order, and a series that no rule drops is kept. Rules may write any UTF-8 label
+/// name, as in Prometheus 3; [`Self::compile_with`] can restrict them to legacy names. [`Rule`]
+/// lists the default for each field of a rule.
 ///
 /// Source: Prometheus, `ProcessBuilder` in `model/relabel`.
 #[derive(Clone, Debug)]
@@ -95,20 +114,20 @@ const MOST_IDLE: usize = 4;
 const MOST_SCRATCH: usize = 64 << 10;
 
 impl Rules {
-    /// Validates and compiles rules with the defaults of Prometheus 3.
+    /// Validates and compiles relabel rules. UTF-8 label names are allowed, as in Prometheus 3.
     ///
     /// # Errors
     ///
-    /// An error for the first rule that Prometheus would reject.
+    /// Returns an error for the first rule that Prometheus would reject.
     pub fn compile(rules: &[Rule]) -> Result<Self, CompileError> {
         Self::compile_with(rules, &CompileOptions::default())
     }
 
-    /// Validates and compiles rules with these options.
+    /// Validates and compiles relabel rules. `options` selects which label names are valid.
     ///
     /// # Errors
     ///
-    /// An error for the first rule that Prometheus would reject.
+    /// Returns an error for the first rule that Prometheus would reject.
     pub fn compile_with(rules: &[Rule], options: &CompileOptions) -> Result<Self, CompileError> {
         let compile = |(index, rule)| Step::compile(index, rule, options);
         let steps: Box<[_]> = rules.iter().enumerate().map(compile).collect::<Result<_, _>>()?;
@@ -117,7 +136,7 @@ impl Rules {
         Ok(Self(Arc::new(Shared { rules, steps, planner, idle })))
     }
 
-    /// Returns the rules as they were written.
+    /// Returns the original rules from which this list was compiled.
     #[must_use]
     pub fn rules(&self) -> &[Rule] {
         &self.0.rules
@@ -133,13 +152,16 @@ impl Rules {
         self.steps().iter().any(|step| step.removes(label))
     }
 
-    /// Returns `true` if no rule changes a label.
+    /// Returns `true` if the rules only keep or drop whole series, and never change a label.
     #[must_use]
     pub fn is_filter(&self) -> bool {
         self.0.rules.iter().all(|rule| rule.action.is_filter())
     }
 
-    /// Applies the rules in order, up to the first one that drops the series. The labels of a dropped series are unspecified.
+    /// Relabels one series in place, and returns whether the series is kept.
+    ///
+    /// The rules run in order, until a rule drops the series. The labels of a dropped series are
+    /// unspecified afterwards.
     ///
     /// ```
     /// use hcp_metrics::Labels;
@@ -156,7 +178,9 @@ impl Rules {
         self.applier().apply(labels)
     }
 
-    /// Returns `true` if the rules keep the series. The series is not changed. Once its name is known, this allocates no memory.
+    /// Returns `true` if the rules keep the series, without changing its labels.
+    ///
+    /// The call allocates no memory once the rules have cached the metric name.
     ///
     /// ```
     /// use hcp_metrics::relabel::{Rule, Rules};
@@ -171,8 +195,10 @@ impl Rules {
         self.applier().keep(labels)
     }
 
-    /// Returns the rules with memory of their own. Use this for a loop over many series: [`Self::apply`] and [`Self::keep`] fetch such
-    /// memory for every call.
+    /// Returns an [`Applier`]: these rules with a private cache, for a fast loop over many series.
+    ///
+    /// [`Self::apply`] and [`Self::keep`] are slower in a loop, because each call takes a cache
+    /// from a shared pool.
     #[must_use]
     pub fn applier(&self) -> Applier {
         self.clone().into_applier()

@@ -54,33 +54,38 @@ impl RuleFileError {
 }
 
 impl Rule {
-    /// Reads a list of rules from YAML. The keys show the spelling. If they are valid in both spellings, it is Prometheus'.
+    /// Reads a YAML list of relabel rules.
+    ///
+    /// The keys can be spelled as in Prometheus (`source_labels`) or as in prometheus-operator
+    /// (`sourceLabels`). If the keys fit both spellings, the list is read as Prometheus reads it.
     ///
     /// # Errors
     ///
-    /// An error if the text is not a list of rules: for example because of an unknown or repeated key, keys in both spellings, an
-    /// unknown action, or a value of the wrong type. [`Rules::compile`](super::Rules::compile) checks whether Prometheus accepts the
-    /// rules.
+    /// Returns an error if the text is not a list of rules: for example because of an unknown or
+    /// repeated key, keys in both spellings, an unknown action, or a value of the wrong type.
+    /// [`Rules::compile`](super::Rules::compile) checks whether Prometheus accepts the rules.
     #[cfg(feature = "yaml")]
     pub fn list_from_yaml(text: &str) -> Result<Vec<Self>, RuleFileError> {
         Reader::new(None).yaml(text)
     }
 
-    /// Does the same as [`Self::list_from_yaml`], but accepts only this spelling.
+    /// Reads a YAML list of relabel rules, and accepts only the keys of `spelling`: either
+    /// Prometheus' or prometheus-operator's.
     ///
     /// # Errors
     ///
-    /// An error if the text is not a list of rules in this spelling.
+    /// Returns an error if the text is not a list of rules in that spelling.
     #[cfg(feature = "yaml")]
     pub fn list_from_yaml_as(text: &str, spelling: Spelling) -> Result<Vec<Self>, RuleFileError> {
         Reader::new(Some(spelling)).yaml(text)
     }
 
-    /// Reads a list of rules from a part of a file. Without a spelling, the keys show it.
+    /// Reads a list of relabel rules from a part of a parsed file. If `spelling` is `None`, it is
+    /// detected from the keys, as in [`Self::list_from_yaml`].
     ///
     /// # Errors
     ///
-    /// The same as for [`Self::list_from_yaml`].
+    /// Returns an error if that part is not a list of rules.
     #[cfg(feature = "yaml")]
     pub fn list_from_document(
         list: &hcp_core::input::Document,
@@ -89,40 +94,49 @@ impl Rule {
         Reader::new(spelling).document(list)
     }
 
-    /// Reads a list of rules from JSON. The keys show the spelling. If they are valid in both spellings, it is Prometheus'.
+    /// Reads a JSON list of relabel rules.
+    ///
+    /// The keys can be spelled as in Prometheus (`source_labels`) or as in prometheus-operator
+    /// (`sourceLabels`). If the keys fit both spellings, the list is read as Prometheus reads it.
     ///
     /// # Errors
     ///
-    /// An error if the text is not a list of rules, for the same reasons as with YAML.
+    /// Returns an error if the text is not a list of rules: for example because of an unknown or
+    /// repeated key, an unknown action, or a value of the wrong type.
     pub fn list_from_json(text: &str) -> Result<Vec<Self>, RuleFileError> {
         Reader::new(None).json(text)
     }
 
-    /// Does the same as [`Self::list_from_json`], but accepts only this spelling.
+    /// Reads a JSON list of relabel rules, and accepts only the keys of `spelling`: either
+    /// Prometheus' or prometheus-operator's.
     ///
     /// # Errors
     ///
-    /// An error if the text is not a list of rules in this spelling.
+    /// Returns an error if the text is not a list of rules in that spelling.
     pub fn list_from_json_as(text: &str, spelling: Spelling) -> Result<Vec<Self>, RuleFileError> {
         Reader::new(Some(spelling)).json(text)
     }
 
-    /// Writes a list of rules as YAML. Reading it in the same spelling gives the same rules.
+    /// Writes relabel rules as a YAML list, with the keys of Prometheus or of prometheus-operator.
+    /// Reading the list with the same `spelling` gives the same rules.
     ///
     /// # Errors
     ///
-    /// An error if a rule has an empty regex or an empty list of source labels, which [`Spelling::Operator`] cannot express.
+    /// Returns an error if a rule has an empty regex or an empty list of source labels, which
+    /// [`Spelling::Operator`] cannot express.
     #[cfg(feature = "yaml")]
     pub fn list_to_yaml(rules: &[Self], spelling: Spelling) -> Result<String, RuleFileError> {
         let written = hcp_core::yaml::to_string(&Written::new(rules, spelling)?);
         written.map_err(|error| RuleFileError::new(error.to_string(), REPORT))
     }
 
-    /// Writes a list of rules as JSON. Reading it in the same spelling gives the same rules.
+    /// Writes relabel rules as a JSON list, with the keys of Prometheus or of prometheus-operator.
+    /// Reading the list with the same `spelling` gives the same rules.
     ///
     /// # Errors
     ///
-    /// An error if a rule has an empty regex or an empty list of source labels, which [`Spelling::Operator`] cannot express.
+    /// Returns an error if a rule has an empty regex or an empty list of source labels, which
+    /// [`Spelling::Operator`] cannot express.
     pub fn list_to_json(rules: &[Self], spelling: Spelling) -> Result<String, RuleFileError> {
         let written = serde_json::to_string_pretty(&Written::new(rules, spelling)?);
         written.map_err(|error| RuleFileError::new(error.to_string(), REPORT))
