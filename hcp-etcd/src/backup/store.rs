@@ -79,11 +79,11 @@ const READERS: usize = 48;
 /// The age at which a file without a manifest counts as abandoned.
 const LEFT_OVER: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// A store for the backups of any number of clusters; cheap to clone.
+/// A directory or bucket with the etcd backups of any number of clusters; cheap to clone.
 ///
-/// Each cluster has its own directory, such as `clusters/prod`. If two management clusters have a hosted cluster with
-/// the same name, the backups of both are there. So look at [`Backup::openshift_id`] before you restore one. An etcd
-/// without OpenShift does not have such an id, so give it a unique name.
+/// Each cluster has its own directory, such as `clusters/prod`. Hosted clusters that have the same
+/// name on two management clusters share that directory, so check [`Backup::openshift_id`] before
+/// you restore a backup. An etcd without OpenShift has no such id, so give each etcd a unique name.
 ///
 /// ```
 /// use hcp_etcd::backup::{BackupStore, ImportOptions};
@@ -99,6 +99,14 @@ const LEFT_OVER: Duration = Duration::from_secs(24 * 60 * 60);
 /// assert_eq!(store.listing("main").await?.newest()?, Some(&backup));
 /// # Ok(()) }
 /// ```
+///
+/// # Defaults
+///
+/// - Backups are not compressed, encrypted or signed, and signatures are not checked.
+/// - Temporary snapshots go to the system's directory for temporary files.
+/// - Drills (test restores) run the `etcd` in `PATH`.
+/// - No backup expires by itself. To apply a retention policy, call [`prune`](Self::prune), or run
+///   a [`Protector`](super::Protector).
 ///
 /// # Tasks
 ///
@@ -152,7 +160,7 @@ pub struct BackupStore {
 }
 
 impl BackupStore {
-    /// Keeps backups in a store of the crate `object_store`.
+    /// Creates a backup store on top of any backend of the crate `object_store`.
     pub fn new(objects: Arc<dyn ObjectStore>) -> Self {
         Self {
             objects,
@@ -174,19 +182,20 @@ impl BackupStore {
         }
     }
 
-    /// Keeps backups in an S3 bucket.
+    /// Creates a backup store in an S3 bucket. Does not connect yet.
     ///
     /// # Errors
-    /// [`BackupError::Config`] with the setting that is missing. Does not connect yet.
+    /// [`BackupError::Config`], which names the missing setting.
     pub fn s3(config: &S3Config) -> Result<Self, BackupError> {
         Self::s3_with_environment(config, Environment::of_process().iter())
     }
 
-    /// Does the same as [`s3`](Self::s3), but reads these variables instead of those of the process. So each store of a
-    /// program can have its own file of credentials, CA bundle and proxy.
+    /// Creates a backup store in an S3 bucket, as [`s3`](Self::s3) does, but reads the given
+    /// environment variables instead of the process environment. Each store can thus have its own
+    /// credentials file, CA bundle and proxy. Does not connect yet.
     ///
     /// # Errors
-    /// [`BackupError::Config`] with the setting that is missing. Does not connect yet.
+    /// [`BackupError::Config`], which names the missing setting.
     pub fn s3_with_environment(
         config: &S3Config,
         variables: impl IntoIterator<Item = (impl Into<String>, impl Into<String>)>,
@@ -195,8 +204,8 @@ impl BackupStore {
         Ok(Self { signer: Some(s3.clone()), ..Self::new(s3) })
     }
 
-    /// Keeps backups in a directory, which is created if it is missing. Other users cannot read the backups, unless
-    /// you have shared the directory with their group.
+    /// Creates a backup store in a local directory, and creates the directory if it is missing.
+    /// Other users cannot read the backups, unless you have shared the directory with their group.
     ///
     /// # Errors
     /// [`BackupError::Config`] if the directory cannot be created.
@@ -219,16 +228,17 @@ impl BackupStore {
         Self { objects: Arc::new(PrefixStore::new(self.objects, folder.clone())), folder, ..self }
     }
 
-    /// Sets the directory for snapshots that are not stored or restored yet. The default is the system's directory for
-    /// temporary files.
+    /// Sets the directory for temporary snapshot files during backups and restores. Default: the
+    /// system's directory for temporary files.
     #[must_use]
     pub fn with_scratch_directory(mut self, path: impl Into<PathBuf>) -> Self {
         self.scratch = path.into();
         self
     }
 
-    /// Sets the directory of the `etcd` for drills; the default is `PATH`. If the directory also has `etcdutl`,
-    /// that program writes the data of restores and drills.
+    /// Sets the directory that contains the `etcd` binary for drills (test restores). If the
+    /// directory also contains `etcdutl`, restores and drills use `etcdutl` to write the data
+    /// directory. Default: drills search `PATH`.
     #[must_use]
     pub fn with_programs(mut self, directory: impl Into<PathBuf>) -> Self {
         let directory = directory.into();
@@ -237,10 +247,11 @@ impl BackupStore {
         self
     }
 
-    /// Names the Kubernetes encryption keys that you have saved elsewhere. A backup that needs another key counts as
-    /// incomplete. Default: none.
+    /// Names the Kubernetes encryption-at-rest keys that you have saved outside the store. A backup
+    /// that needs any other key counts as incomplete. Default: none.
     ///
-    /// Two clusters may have different keys of the same name: use a clone of the store for each cluster.
+    /// Two clusters may have different keys of the same name: use a clone of the store for each
+    /// cluster.
     #[must_use]
     pub fn with_saved_keys<K: Into<String>>(mut self, names: impl IntoIterator<Item = K>) -> Self {
         self.saved_keys = names.into_iter().map(Into::into).collect();
@@ -255,15 +266,16 @@ impl BackupStore {
         self
     }
 
-    /// Returns `true` if the store has `age` recipients. Only then can a backup have an attachment.
+    /// Returns `true` if the store has `age` recipients (public keys). Only such a store can save
+    /// an attachment, which is an encrypted extra file beside a snapshot.
     #[must_use]
     #[doc(hidden)]
     pub fn has_recipients(&self) -> bool {
         !self.codec.public_keys().is_empty()
     }
 
-    /// Encrypts new snapshots and attachments, so that each of the recipients can read them. `age -d` opens the files.
-    /// Default: no encryption.
+    /// Encrypts new snapshots and attachments to these `age` public keys. The private key of any
+    /// recipient decrypts the files, also with `age -d`. Default: no encryption.
     #[cfg(feature = "age")]
     #[must_use]
     pub fn with_recipients(mut self, recipients: Recipients) -> Self {
@@ -271,16 +283,16 @@ impl BackupStore {
         self
     }
 
-    /// Encrypts only attachments, so that a snapshot can be restored without a private key. Compression is not affected.
-    /// By default, a store with recipients encrypts snapshots too.
+    /// Encrypts only attachments, so that a snapshot can be restored without a private key.
+    /// Compression is not affected. By default, a store with recipients encrypts snapshots too.
     #[must_use]
     pub const fn with_plain_snapshots(mut self) -> Self {
         self.codec.plain_snapshots = true;
         self
     }
 
-    /// Sets the private keys for reading encrypted backups. Taking, listing, verifying and pruning need none.
-    /// Default: none.
+    /// Sets the `age` private keys that decrypt backups. Taking, listing, verifying and pruning
+    /// backups need no private key. Default: none.
     #[cfg(feature = "age")]
     #[must_use]
     pub fn with_identities(mut self, identities: Identities) -> Self {
@@ -288,8 +300,8 @@ impl BackupStore {
         self
     }
 
-    /// Signs new backups. `minisign -V` verifies their manifests, which have the digests of all files.
-    /// Default: no signatures.
+    /// Signs the manifest of each new backup with this key. A manifest contains the digests of all
+    /// files in the backup, and `minisign -V` verifies its signature. Default: no signatures.
     #[cfg(feature = "signatures")]
     #[must_use]
     pub fn with_signing_key(mut self, key: SigningKey) -> Self {
@@ -297,8 +309,9 @@ impl BackupStore {
         self
     }
 
-    /// Refuses each backup that none of these keys has signed. To write backups, the store then needs one of their
-    /// [signing keys](Self::with_signing_key). By default, signatures are not checked.
+    /// Refuses each backup that is not signed by one of these keys. To write backups, the store
+    /// then needs a matching [signing key](Self::with_signing_key). Default: signatures are not
+    /// checked.
     #[cfg(feature = "signatures")]
     #[must_use]
     pub fn with_trusted_keys(mut self, keys: TrustedKeys) -> Self {
@@ -314,7 +327,8 @@ impl BackupStore {
         savable.filter(|key| !saved.contains(&&key.name)).cloned().collect()
     }
 
-    /// Creates a private directory in the [scratch directory](Self::with_scratch_directory), for example for [`fetch`](Self::fetch).
+    /// Creates a private directory in the [scratch directory](Self::with_scratch_directory), for
+    /// example for [`fetch`](Self::fetch).
     ///
     /// # Errors
     /// [`BackupError::File`] if the scratch directory cannot be written.

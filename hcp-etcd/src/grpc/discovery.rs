@@ -43,14 +43,15 @@ impl Client {
     /// An endpoint is `https://HOST:PORT`, `http://HOST:PORT` or `HOST:PORT`. The last form means
     /// `https` if `options` has TLS. One endpoint of a voter must answer; a quorum is not needed.
     ///
-    /// A member is asked at the URL that it advertises, or else at the endpoint where it has
-    /// answered. If neither works, and no other member says that it is down, a diagnosis calls it
-    /// [not checked](crate::MemberDiagnosis::is_checked). A member without a usable URL has one
-    /// below `.invalid` in the [`topology`](Self::topology), whose name is `etcd/CLUSTER-ID`.
+    /// The client reaches each member at the member's advertised URL, or else at the endpoint where
+    /// the member has answered. If neither works, and no other member reports the member as down, a
+    /// diagnosis calls the member [not checked](crate::MemberDiagnosis::is_checked). A member
+    /// without a usable URL gets a placeholder URL below `.invalid` in the
+    /// [`topology`](Self::topology). The topology's name is `etcd/CLUSTER-ID`.
     ///
-    /// The members are those of this moment. A [`Monitor`](crate::Monitor) and the long-running parts
-    /// of backups [follow](Self::follow) later changes. For repairs, declare a [`Topology`]: a
-    /// discovered one lacks a member that was removed before.
+    /// The member list is read once. A [`Monitor`](crate::Monitor) and the long-running backup
+    /// tasks [follow](Self::follow) later changes. For repairs, declare a [`Topology`], because a
+    /// discovered topology lacks members that were removed earlier.
     ///
     /// ```no_run
     /// use hcp_etcd::{Client, ClientOptions, Tls};

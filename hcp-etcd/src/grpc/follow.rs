@@ -39,12 +39,13 @@ struct ProvedList {
 }
 
 impl Client {
-    /// Makes a [discovered](Self::discover) client use the present members and their addresses.
-    /// Each clone follows by itself. A client with a declared topology never changes.
+    /// Refreshes the member list and the addresses of a [discovered](Self::discover) client. Each
+    /// clone is refreshed separately. A client with a declared topology never changes.
     ///
-    /// Only a member list with a quorum counts. A removed member stays in the topology until
-    /// another one takes its place, so a diagnosis names it. A restore that raises the revision ends
-    /// that. So does an [acceptance](crate::Acceptor), for all clones.
+    /// Only a member list that a quorum confirms is used. A removed member stays in the topology,
+    /// so that a diagnosis reports the missing member. The member is forgotten when another member
+    /// takes its place, after a restore that raises the revision, or, for all clones, after an
+    /// [acceptance](crate::Acceptor).
     ///
     /// # Errors
     /// [`OtherCluster`] if the endpoints lead to another cluster. The client is then unchanged.

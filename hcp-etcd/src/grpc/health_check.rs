@@ -10,17 +10,21 @@ use super::http1::Idle;
 use super::link::Link;
 use super::{Client, http1, stall};
 
-/// Idle connections to `/health` of all members. They need a fraction of the memory and processor time of probes.
+/// Idle connections to `/health` of all members. They need a fraction of the memory and processor
+/// time of probes.
 ///
-/// A member passes if it has a leader, has no alarm, and completes a linearizable read. A connection is never opened again, so a
-/// member that has restarted fails. A check does not notice an added member, a growing database, or different contents.
+/// A member passes if it has a leader, has no alarm, and completes a linearizable read. A
+/// connection is never opened again, so a member that has restarted fails. A check does not notice
+/// an added member, a growing database, or different contents.
 pub struct HealthCheck {
     client: Client,
     connections: Vec<Arc<Idle>>,
 }
 
 impl Client {
-    /// Connects to all members, and makes the first check. Returns `None` if it fails, or if the members are behind tunnels.
+    /// Connects to all members, runs a first health check, and returns a [`HealthCheck`] for
+    /// repeating the check. Returns `None` if the first check fails, or if the members are reached
+    /// through tunnels.
     pub async fn health_check(&self) -> Option<HealthCheck> {
         let (inner, route) = (&self.inner, self.inner.options.route.as_deref());
         // Nobody would answer the pings of an idle tunnel.
@@ -48,7 +52,8 @@ impl Client {
 impl HealthCheck {
     /// Asks all members. Returns `None` if one fails; [`Client::observe`] then finds the reason.
     ///
-    /// After a success, the client closes its gRPC connections, until its next call. Calls that are under way go on.
+    /// After a success, the client closes its gRPC connections, until its next call. Calls that are
+    /// under way go on.
     pub async fn repeat(self) -> Option<Self> {
         let inner = &self.client.inner;
         let asking = inner

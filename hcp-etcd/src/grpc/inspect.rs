@@ -39,10 +39,11 @@ impl Client {
         Ok(chain.first().map(|certificate| certificate.to_vec()))
     }
 
-    /// Calls `visit` with each key, and the size of its current value in bytes.
+    /// Calls `visit` with each etcd key and its current value's size in bytes.
     ///
-    /// etcd tells no sizes, so all values are read from `member`, a hundred at a time. Choose a
-    /// follower. The keys are not those of one revision, because a compaction may come in between.
+    /// etcd does not report sizes, so all values are read from `member`, a hundred at a time.
+    /// Choose a follower. The keys may come from different revisions, because a compaction may
+    /// happen between two reads.
     ///
     /// # Errors
     /// [`ApiError`] if a call fails, or the member is not in `cluster`.

@@ -72,10 +72,14 @@ pub(crate) use {
 /// The additional time for a call that may have to open a tunnel. That takes about eight round trips to the API server.
 const TUNNEL_SETUP: Duration = Duration::from_secs(4);
 
-/// Probes and changes the members of one cluster; cheap to clone.
+/// A client that probes, diagnoses and changes the members of one etcd cluster; cheap to clone.
 ///
-/// Each member has its own connection, which opens at first use. So every answer comes from the named member, and every
-/// error has the exact reason. To cancel a call, drop its future. The client needs a tokio runtime with I/O and time.
+/// Create a client from endpoints with [`discover`](Self::discover), or from a known member list
+/// with [`new`](Self::new).
+///
+/// Each member has its own connection, which opens at first use. So every answer comes from the
+/// named member, and every error has the exact reason. To cancel a call, drop its future. The
+/// client needs a tokio runtime with I/O and time.
 ///
 /// ```no_run
 /// use hcp_etcd::recovery::Depth;
@@ -99,6 +103,15 @@ const TUNNEL_SETUP: Duration = Duration::from_secs(4);
 /// # Ok(())
 /// # }
 /// ```
+///
+/// # Defaults
+///
+/// [`ClientOptions`] changes these defaults:
+///
+/// - The client uses no TLS, and does not log in.
+/// - The timeout is 2 seconds for probing a member, 60 seconds for hashing a member's data, and 10
+///   seconds for changing the cluster. Hashing and freeing space get more time in a large database.
+/// - A snapshot has no overall timeout, but fails after 30 seconds without data.
 #[derive(Clone)]
 pub struct Client {
     inner: Arc<Inner>,
@@ -220,31 +233,33 @@ impl ClientOptions {
         }
     }
 
-    /// Sets the time limit for all answers of one member to a probe.
-    /// Default: 2 s. Raise the limit on a slow network, where healthy members would count as silent.
+    /// Sets the time limit for all answers of one member to a probe. Default: 2 s. Raise the limit
+    /// on a slow network, where healthy members would count as silent.
     #[must_use]
     pub const fn with_timeout(mut self, timeout: Duration) -> Self {
         self.timeout = timeout;
         self
     }
 
-    /// Sets the time limit for the hash of a member's store. A large store gets more time. Default: 60 s.
+    /// Sets the time limit for the hash of a member's store. A large store gets more time. Default:
+    /// 60 s.
     #[must_use]
     pub const fn with_hash_timeout(mut self, timeout: Duration) -> Self {
         self.hash_timeout = timeout;
         self
     }
 
-    /// Sets the time limit for a change of the cluster. Freeing space in a large database gets more time.
-    /// Default: 10 s. Stay above etcd's own timeout of about 7 s, so that etcd can report the result.
+    /// Sets the time limit for a change of the cluster. Freeing space in a large database gets more
+    /// time. Default: 10 s. Stay above etcd's own timeout of about 7 s, so that etcd can report the
+    /// result.
     #[must_use]
     pub const fn with_change_timeout(mut self, timeout: Duration) -> Self {
         self.change_timeout = timeout;
         self
     }
 
-    /// Sets the longest pause between two parts of a snapshot. The whole snapshot has no time limit.
-    /// Default: 30 s.
+    /// Sets the longest pause between two parts of a snapshot. The whole snapshot has no time
+    /// limit. Default: 30 s.
     #[must_use]
     pub const fn with_idle_timeout(mut self, timeout: Duration) -> Self {
         self.idle_timeout = timeout;
@@ -253,10 +268,11 @@ impl ClientOptions {
 }
 
 impl Client {
-    /// Creates a client. Checks that URLs and TLS material fit, but does not connect yet.
+    /// Creates a client for a known member list. Checks that the URLs match the TLS settings, but
+    /// does not connect yet.
     ///
     /// # Errors
-    /// [`ClientError`] if URLs and TLS material do not fit.
+    /// [`ClientError`] if the URLs do not match the TLS settings.
     pub fn new(topology: Topology, options: ClientOptions) -> Result<Self, ClientError> {
         for declared in topology.members() {
             let (member, url) = (declared.name.clone(), declared.client_url.clone());
@@ -291,15 +307,16 @@ impl Client {
         }
     }
 
-    /// Uses `clock` for the times of observations. Default: [`SystemClock`].
+    /// Sets the clock that timestamps observations. Default: [`SystemClock`].
     #[must_use]
     pub fn with_clock(self, clock: Arc<dyn Clock>) -> Self {
         self.rebuilt(self.inner.topology.clone(), clock)
     }
 
-    /// Sets the name of the cluster in logs, and in the label `hosted_cluster` of all metrics.
-    /// Give a discovered cluster its name in the store, because its id changes with a restore.
-    /// Default: the name of the topology, which is `etcd/` and the cluster id after a discovery.
+    /// Sets the cluster's name in logs, and in the label `hosted_cluster` of all metrics. For a
+    /// discovered cluster, set the name that you use in the backup store, because the cluster id
+    /// changes with each restore. Default: the topology's name, which is `etcd/CLUSTER-ID` after a
+    /// discovery.
     #[must_use]
     pub fn with_name(self, name: &str) -> Self {
         self.rebuilt(self.inner.topology.clone().with_name(name), Arc::clone(&self.inner.clock))
@@ -320,16 +337,17 @@ impl Client {
         }
     }
 
-    /// Returns the declared members.
+    /// Returns the members that this client knows, with their URLs.
     #[must_use]
     pub fn topology(&self) -> &Topology {
         &self.inner.topology
     }
 
-    /// Probes all members at the same time. A member that hangs delays the result only by its own time limit.
+    /// Probes all members concurrently, and returns their answers. A member that hangs delays the
+    /// result by at most its own timeout.
     ///
-    /// If this process is too slow to judge a member, or cannot look up its pod, the errors have the kind
-    /// [`NotProbed`](crate::health::ProbeErrorKind::NotProbed).
+    /// If this process is too overloaded to judge a member, or cannot look up the member's pod,
+    /// that member's errors have the kind [`NotProbed`](crate::health::ProbeErrorKind::NotProbed).
     pub async fn observe(&self, depth: Depth) -> Observation {
         probe::observe(&self.inner, depth).await
     }
@@ -337,8 +355,8 @@ impl Client {
     /// Probes all members, compares their contents, and diagnoses the cluster. The result also has
     /// the [`warnings`](Self::warnings).
     ///
-    /// One look cannot show that a cluster has lost data that it had before. A
-    /// [`Monitor`](crate::Monitor) remembers that.
+    /// A single diagnosis cannot detect that a cluster has lost earlier data. A
+    /// [`Monitor`](crate::Monitor) can, because a monitor remembers earlier observations.
     ///
     /// ```no_run
     /// use hcp_etcd::{Client, ClientOptions, ClusterState};

@@ -15,10 +15,12 @@ use crate::health::Counters;
 const PAUSE: Duration = Duration::from_secs(1);
 
 impl Client {
-    /// Watches the members that serve for at most `limit`, and sets [`Diagnosis::performance`].
+    /// Looks for slow disks and frequent leader elections on the serving members, for at most
+    /// `limit`, and writes the result to [`Diagnosis::performance`].
     ///
-    /// This returns at once for members that have never been slow, and after a second for disks
-    /// that are fast again. Elections count if a member has seen five, and another one happens now.
+    /// Returns at once if no member has ever been slow, and after a second if the disks are fast
+    /// again. Elections are reported if a member has seen five, and another election happens during
+    /// the measurement.
     pub async fn measure_performance(&self, diagnosis: &mut Diagnosis, limit: Duration) {
         let serving = self.inner.links.iter().filter(|link| {
             diagnosis.is_quorum_proved()

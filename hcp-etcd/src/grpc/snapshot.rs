@@ -38,10 +38,12 @@ impl Client {
     /// Streams a snapshot to `output`, and shuts `output` down.
     /// [`Diagnosis::snapshot_source`](crate::Diagnosis::snapshot_source) chooses the member.
     ///
-    /// The digest is checked, and written last. After an error, `output` is incomplete, and not shut down. Keep a
-    /// snapshot only if [`verify`](crate::snapshot::verify) accepts the stored file.
+    /// The digest is checked, and written last. After an error, `output` is incomplete, and not
+    /// shut down. Keep a snapshot only if [`verify`](crate::snapshot::verify) accepts the stored
+    /// file.
     ///
-    /// Give a fast `output`, such as a local file. If the member is defragmented meanwhile, it does not answer until the stream ends.
+    /// Pass a fast `output`, such as a local file. If the member is defragmented during the
+    /// snapshot, the member does not answer until the stream ends.
     ///
     /// # Errors
     /// [`ApiError`] if no member can be used, the stream breaks off, or `output` fails.

@@ -9,10 +9,11 @@ use super::tls::{Life, life_of};
 use crate::diagnosis::{Diagnosis, Warning};
 
 impl Client {
-    /// Returns the warnings about space and certificates, for a diagnosis with a comparison.
+    /// Returns warnings about databases near their quota and certificates near their expiry. Pass a
+    /// diagnosis in which the members' data were compared.
     ///
-    /// It judges the CA, this client's certificate, and the one that each member serves to clients.
-    /// It cannot see the certificates between the members.
+    /// The check covers the CA, this client's certificate, and the certificate that each member
+    /// serves to clients. The peer certificates between the members cannot be checked.
     pub async fn warnings(&self, diagnosis: &Diagnosis) -> Vec<Warning> {
         Warning::of_space(diagnosis, None)
             .into_iter()

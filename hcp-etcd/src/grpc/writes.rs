@@ -24,10 +24,12 @@ pub enum Write {
 }
 
 impl Client {
-    /// Returns the first write of a client after `revision`, or `None` if the cluster has got none.
+    /// Returns the first client write after `revision`, or `None` if the cluster has received no
+    /// such write.
     ///
-    /// The revision alone does not tell this, because it also grows when a lease expires. So the deletion of a key that has a
-    /// lease does not count. A cluster that is behind `revision` has no such writes either.
+    /// A higher revision alone does not prove a client write, because an expiring lease also raises
+    /// the revision. So deleting a key that has a lease does not count as a write. A cluster that
+    /// is behind `revision` returns `None`.
     ///
     /// # Errors
     /// [`ApiError`] if no member has a quorum.
@@ -48,7 +50,8 @@ impl Client {
         .await
     }
 
-    /// Returns the revision of the last write to each key that begins with `prefix`. Reads no values.
+    /// Returns the revision of the last write to each key that begins with `prefix`. Reads no
+    /// values.
     ///
     /// # Errors
     /// [`ApiError`] if no member has a quorum.

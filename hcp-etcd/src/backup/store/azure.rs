@@ -44,10 +44,10 @@ impl AzureConfig {
 }
 
 impl BackupStore {
-    /// Keeps backups in Azure Blob Storage.
+    /// Creates a backup store in Azure Blob Storage. Does not connect yet.
     ///
     /// # Errors
-    /// [`BackupError::Config`] with the setting that is malformed. Does not connect yet.
+    /// [`BackupError::Config`], which names the malformed setting.
     pub fn azure(config: &AzureConfig) -> Result<Self, BackupError> {
         let mut builder = match &config.access_key {
             Some(key) => MicrosoftAzureBuilder::new().with_access_key(key.reveal()),

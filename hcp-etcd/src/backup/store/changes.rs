@@ -12,11 +12,13 @@ use crate::backup::history::catalog::BackupCatalog;
 use crate::backup::{BackupError, ChangeKind, Changes, Recorded, RecordedChange};
 
 impl BackupStore {
-    /// Returns the recorded writes of the keys to which `name` gives a name. Reads all segments, and no backup.
+    /// Returns the write history of selected etcd keys from the continuous backup. A key is
+    /// selected if the closure `name` returns a name for the key. Reads all segments (files of
+    /// recorded changes), and no snapshot.
     ///
     /// # Errors
-    /// [`BackupError::NotRecorded`] if nothing is recorded, and the errors of the store and of the keys. A damaged file is
-    /// no error, and is named in [`Changes::unread`].
+    /// [`BackupError::NotRecorded`] if nothing is recorded. Another [`BackupError`] if the store or
+    /// the decryption fails. A damaged file is not an error: [`Changes::unread`] names such files.
     pub async fn changes<K>(
         &self,
         cluster: &str,

@@ -17,10 +17,11 @@ const TRIAL: &str = "hcp.trial";
 const SAMPLE: usize = 1000;
 
 impl BackupStore {
-    /// Reads all files of a backup, and decrypts them if the store has an identity. Needs no disk and no etcd.
+    /// Checks that a backup is intact: reads all its files, and decrypts the files if the store has
+    /// a private key. Needs no disk space and no etcd.
     ///
     /// # Errors
-    /// [`BackupError`] if a file is gone or damaged, or if no identity fits.
+    /// [`BackupError`] if a file is missing or damaged, or if no private key fits.
     pub async fn check(&self, backup: &Backup) -> Result<Checked, BackupError> {
         self.try_attachment(backup).await?;
         let is_closed = !self.codec.has_identities();
@@ -37,7 +38,9 @@ impl BackupStore {
         Ok(Checked { backup: backup.clone(), unchecked: unchecked.into_iter().flatten().collect() })
     }
 
-    /// Compares the settings for new backups with the stored backups of the cluster, or else with some of other clusters. Call it before you write one by hand.
+    /// Reports whether a new backup would be unencrypted or unsigned although earlier backups are
+    /// encrypted or signed. If the cluster has no backups, some backups of other clusters are
+    /// compared instead. Call this before you take a backup by hand.
     ///
     /// # Errors
     /// [`BackupError::Store`] if the store cannot list its files.
@@ -58,7 +61,8 @@ impl BackupStore {
         Ok(found.into_iter().flatten().collect())
     }
 
-    /// Writes, reads and deletes one small object below `hcp.trial/`, with the requests that a backup makes.
+    /// Tests the store's credentials and permissions: writes, reads and deletes one small object
+    /// below `hcp.trial/`, with the same requests as a backup.
     ///
     /// # Errors
     /// [`BackupError`] with the request that has failed.

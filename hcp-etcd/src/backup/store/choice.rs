@@ -46,7 +46,8 @@ impl Default for DataChoice {
 }
 
 impl BackupStore {
-    /// Finds a backup, or folds a moment on this machine. Writes nothing to the store.
+    /// Selects the data for a restore: either a stored backup, or a point-in-time snapshot that is
+    /// [built on this machine](Self::fold_locally). Writes nothing to the store.
     ///
     /// # Errors
     /// [`BackupError::DataLost`] for [`Moment::Latest`] after a loss, [`BackupError::NotRecorded`]
@@ -74,7 +75,9 @@ impl BackupStore {
         }
     }
 
-    /// Returns the branches of a cluster's history, and what a restore would choose. Reads no segment.
+    /// Returns the branches of a cluster's backup history, and the data that a restore would
+    /// choose. A branch is the series of backups between two data losses or restores. Reads no
+    /// recorded changes.
     ///
     /// # Errors
     /// [`BackupError::Store`] if the store cannot list its files.

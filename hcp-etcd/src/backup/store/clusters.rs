@@ -12,8 +12,8 @@ use crate::backup::formats::manifest::stem_of;
 const DEPTH: usize = 2;
 
 impl BackupStore {
-    /// Returns the sorted names, of one or two parts, under which the store has files of backups
-    /// or of a recording. Reads no manifest.
+    /// Returns the sorted names of all clusters that have backups or recorded changes in the store.
+    /// Only names of the form `NAME` or `NAMESPACE/NAME` are found. Reads no manifest.
     ///
     /// # Errors
     /// [`BackupError::Store`] if the store cannot list its folders.

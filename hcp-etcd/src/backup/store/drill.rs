@@ -65,16 +65,17 @@ struct Trial {
 struct Server(Child);
 
 impl BackupStore {
-    /// Restores a backup into a temporary etcd, compares the two, tries a write, and deletes the etcd. Also reads its
-    /// attachment, and decrypts it if the store has an identity. etcd has the quota of the cluster, if
-    /// the backup names it.
+    /// Runs a test restore: restores a backup into a temporary etcd, compares that etcd with the
+    /// backup, tries a write, and deletes the etcd. Also reads the backup's attachment, and
+    /// decrypts the attachment if the store has a private key. The temporary etcd has the cluster's
+    /// quota, if the backup records the quota.
     ///
-    /// This etcd listens on a socket in a private directory, so nobody else can connect to it. It ends together with
-    /// the returned future, or with your program: see [`Scratch`].
+    /// The temporary etcd listens on a socket in a private directory, so nobody else can connect.
+    /// The etcd stops when the future is dropped or your program ends: see [`Scratch`].
     ///
     /// # Errors
-    /// [`BackupError::Drill`] if etcd does not start with the backup, has other contents, or refuses the write.
-    /// Another [`BackupError`] if a file of the backup is gone or damaged.
+    /// [`BackupError::Drill`] if etcd does not start with the backup, has other contents, or
+    /// refuses the write. Another [`BackupError`] if a file of the backup is gone or damaged.
     pub async fn drill(&self, backup: &Backup) -> Result<Drill, BackupError> {
         Box::pin(self.warn_if_unprotected(&backup.cluster)).await;
         let began = Instant::now();

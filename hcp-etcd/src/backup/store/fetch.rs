@@ -28,7 +28,7 @@ use super::BackupStore;
 const URL_LIFE: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 
 impl BackupStore {
-    /// Reads the files of a backup to their ends, and proves that they are unaltered. Needs no private key.
+    /// Reads all files of a backup completely, and verifies their checksums. Needs no private key.
     ///
     /// # Errors
     /// [`BackupError`] if the backup is gone or damaged.
@@ -40,14 +40,15 @@ impl BackupStore {
         self.download(&backup.snapshot_file(), &mut sink()).await
     }
 
-    /// Streams the plain snapshot to `output`, and flushes it. Needs no temporary file.
+    /// Streams a backup's snapshot to `output`, decrypted and decompressed, and flushes `output`.
+    /// Needs no temporary file.
     ///
-    /// The snapshot is verified at its end, so discard the output after an error. With [`sink`], this proves that the key
-    /// and the file are good.
+    /// The checksum is verified only after the last byte, so discard the output after an error. To
+    /// test only the private key and the file, pass [`sink`] as `output`.
     ///
     /// # Errors
-    /// [`BackupError::Key`] if no identity fits, [`BackupError::Damaged`] if the file is cut or altered,
-    /// [`BackupError::Output`] if `output` fails.
+    /// [`BackupError::Key`] if no private key fits, [`BackupError::Damaged`] if the file is
+    /// truncated or altered, [`BackupError::Output`] if `output` fails.
     pub async fn copy_to(
         &self,
         backup: &Backup,
@@ -86,7 +87,8 @@ impl BackupStore {
     /// Returns the decrypted content of the backup's attachment, or `None` if it has none.
     ///
     /// # Errors
-    /// [`BackupError::Key`] if no identity fits, [`BackupError::Damaged`] if the file is cut or altered.
+    /// [`BackupError::Key`] if no private key fits, [`BackupError::Damaged`] if the file is
+    /// truncated or altered.
     pub async fn attachment(&self, backup: &Backup) -> Result<Option<Vec<u8>>, BackupError> {
         let (Some(attached), Some(file)) = (&backup.attachment, backup.attachment_file()) else {
             return Ok(None);
@@ -97,8 +99,8 @@ impl BackupStore {
         Ok(Some(content))
     }
 
-    /// Downloads the plain snapshot into a new file, and proves that it is unaltered. The functions of
-    /// [`snapshot`](crate::snapshot) can read such files.
+    /// Downloads a backup's snapshot into a new file, decrypted and decompressed, and verifies its
+    /// checksum. The functions in [`snapshot`](crate::snapshot) can read the file.
     ///
     /// # Errors
     /// [`BackupError`] if the file exists, or if the backup is gone or damaged.
@@ -116,8 +118,9 @@ impl BackupStore {
         new.persist_noclobber(file).map_err(|error| failed(error.error))
     }
 
-    /// Downloads and proves a backup, and finds its keys that begin with `prefix`. The copy has no name, and takes
-    /// room in the scratch directory until the result is dropped.
+    /// Downloads and verifies a backup, and indexes the etcd keys that begin with `prefix`. The
+    /// temporary file is unlinked, and uses space in the scratch directory until the index is
+    /// dropped.
     ///
     /// # Errors
     /// [`BackupError`] if the backup is gone or damaged, or the disk is full.
@@ -159,11 +162,11 @@ impl BackupStore {
         Ok(reading.await.map_err(|panic| unusable_file(&self.scratch)(panic.into()))??)
     }
 
-    /// Restores a backup into the data directories of **all** members. [`snapshot::restore`](crate::snapshot::restore)
-    /// describes the details.
+    /// Restores a backup into the data directories of **all** members.
+    /// [`snapshot::restore`](crate::snapshot::restore) describes the details.
     ///
-    /// Dropping the future stops the restore. If the restore has already begun to replace data, it first finishes this,
-    /// which takes a moment.
+    /// Dropping the future stops the restore. If the restore has already begun to replace data, the
+    /// replacement is finished first, which takes a moment.
     ///
     /// # Errors
     /// [`BackupError`] if the backup cannot be read, or a member's data cannot be written.
@@ -206,11 +209,12 @@ impl BackupStore {
             .unwrap_or_else(|| ON_PATH.into())
     }
 
-    /// Returns a URL of the backup. Everybody who knows the URL can download the backup until it expires.
-    /// The URL leads to the stored file, which is a snapshot only if [`Backup::is_plain`].
+    /// Returns a presigned download URL for a backup. Anybody who knows the URL can download the
+    /// backup until the URL expires. The URL leads to the stored file, which is a usable snapshot
+    /// only if [`Backup::is_plain`].
     ///
-    /// With temporary credentials, the URL expires with them, and is longer than the 1024 characters that `HyperShift` accepts as
-    /// `restoreSnapshotURL`.
+    /// A URL that is signed with temporary credentials expires with those credentials, and exceeds
+    /// the 1024 characters that `HyperShift` accepts in `restoreSnapshotURL`.
     ///
     /// # Errors
     /// [`BackupError::Config`] if the store is not S3, or if the URL would last longer than 7 days.
@@ -236,7 +240,8 @@ impl BackupStore {
     /// Verifies a backup, and returns a URL for `restoreSnapshotURL` of a new `HostedCluster`.
     ///
     /// # Errors
-    /// [`BackupError`] if the backup is damaged, or if `HyperShift` could not use the file or its URL.
+    /// [`BackupError`] if the backup is damaged, or if `HyperShift` could not use the file or its
+    /// URL.
     pub async fn restore_snapshot_url(
         &self,
         backup: &Backup,

@@ -58,17 +58,22 @@ pub(super) enum OldValues {
 }
 
 impl BackupStore {
-    /// Makes an ordinary backup with the state of a recorded moment, for a restore, a recovery or a drill. It has the
-    /// attachment of the newest whole backup before that moment. [`Backup::folded`] has its proof.
+    /// Builds and stores a point-in-time backup (a *fold*), by applying the recorded changes up to
+    /// `moment` to an earlier backup. Use the result like any backup, for a restore, a recovery or
+    /// a drill. The result has the attachment of the newest whole backup before `moment`.
+    /// [`Backup::folded`] says how the result was verified.
     ///
-    /// As an import does, it stays until you [`delete`](Self::delete) it. It never counts as the newest backup. If the same
-    /// revision was folded before, that backup is checked and returned. Without recipients, a fold of encrypted data is encrypted to the
-    /// store's identities. The scratch directory needs room for twice the snapshot, and twice the changes.
+    /// A fold is exempt from retention, so it stays until you [`delete`](Self::delete) it. A fold
+    /// never counts as the newest backup. If the same revision was folded before, the earlier fold
+    /// is checked and returned. If the store has no recipients, a fold of encrypted data is
+    /// encrypted to the store's identities. The scratch directory needs room for twice the
+    /// snapshot, and twice the changes.
     ///
     /// # Errors
-    /// [`BackupError::NotRecorded`] with the last good revision, if a segment is missing or damaged, or the moment
-    /// is not covered. [`BackupError::Damaged`] if the result has another hash than etcd had.
-    /// [`BackupError::RepeatedTime`] or [`BackupError::TwoClusters`] if the moment has two meanings.
+    /// [`BackupError::NotRecorded`] with the last good revision, if a segment is missing or
+    /// damaged, or the moment is outside the recovery window. [`BackupError::Damaged`] if the
+    /// result's hash differs from the hash that etcd reported. [`BackupError::RepeatedTime`] or
+    /// [`BackupError::TwoClusters`] if the moment is ambiguous.
     pub async fn fold(&self, cluster: &str, moment: Moment) -> Result<Backup, BackupError> {
         self.signatures.check_writable()?;
         let mut lists = 0;
@@ -154,8 +159,9 @@ impl BackupStore {
         Ok(Some(sealed))
     }
 
-    /// Does the same as [`index`](Self::index) for a recorded moment, and writes nothing to the store. The returned manifest
-    /// only describes the result.
+    /// Indexes the etcd keys as they were at a recorded point in time, as [`index`](Self::index)
+    /// does for a backup. Writes nothing to the store: the returned manifest only describes the
+    /// result.
     ///
     /// # Errors
     /// The same as for [`fold`](Self::fold).

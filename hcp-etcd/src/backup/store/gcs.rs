@@ -48,10 +48,10 @@ impl GcsConfig {
 }
 
 impl BackupStore {
-    /// Keeps backups in Google Cloud Storage.
+    /// Creates a backup store in Google Cloud Storage. Does not connect yet.
     ///
     /// # Errors
-    /// [`BackupError::Config`] with the setting that is malformed. Does not connect yet.
+    /// [`BackupError::Config`], which names the malformed setting.
     pub fn gcs(config: &GcsConfig) -> Result<Self, BackupError> {
         let refused = |problem: &str| BackupError::Config(problem.to_owned());
         let mut builder = match config.service_account_key.as_ref().map(Secret::reveal) {

@@ -33,14 +33,17 @@ use super::upload::Verified;
 const BORN: &str = "compact_rev_key";
 
 impl BackupStore {
-    /// Makes a verified backup from a snapshot, or from a copy of `member/snap/db`. With the feature `compression`, the file
-    /// may be packed with gzip, tar, zip or zstd. The file is not changed. The scratch directory needs room for its content.
+    /// Makes a verified backup from a snapshot, or from a copy of `member/snap/db`. With the
+    /// feature `compression`, the file may be packed with gzip, tar, zip or zstd. The file is not
+    /// changed. The scratch directory needs room for its content.
     ///
-    /// The backup is restored as any other is. It does not count for a schedule or for retention, and stays until you
-    /// [`delete`](Self::delete) it. [`Backup::imported`] says which checks were possible.
+    /// An imported backup is restored like any other backup. Schedules and retention ignore it, so
+    /// it stays until you [`delete`](Self::delete) it. [`Backup::imported`] says which checks were
+    /// possible.
     ///
     /// # Errors
-    /// [`BackupError::Import`] if the file is cut, damaged, too large, or something else. Then nothing is stored.
+    /// [`BackupError::Import`] if the file is truncated, damaged, too large, or not an etcd
+    /// database. Then nothing is stored.
     pub async fn import(
         &self,
         cluster: &str,
@@ -82,8 +85,9 @@ impl BackupStore {
         store.import(cluster, file, options).await
     }
 
-    /// Does the same as [`import`](Self::import) for a stream, such as a pipe from `age -d`. The plain data never get a
-    /// name on the disk. `input` may block, and errors call it `name`.
+    /// [Imports](Self::import) a snapshot from a stream, such as a pipe from `age -d`. The
+    /// unencrypted data are written only to unlinked temporary files. `input` may block. Error
+    /// messages call the stream `name`.
     ///
     /// # Errors
     /// The same as for `import`.
@@ -98,8 +102,9 @@ impl BackupStore {
         self.import_input(cluster, name.as_ref(), open, options).await
     }
 
-    /// Opens a file that [`import`](Self::import) accepts, and stores nothing. The returned store
-    /// reads, drills and restores the returned backup. `scratch` needs room for the content of the file.
+    /// Opens a snapshot file as a temporary backup, without adding the file to a store. Accepts the
+    /// same files as [`import`](Self::import). Use the returned store to read, drill or restore the
+    /// returned backup. `scratch` needs room for the unpacked file.
     ///
     /// # Errors
     /// The same as for `import`.

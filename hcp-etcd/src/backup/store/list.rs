@@ -72,7 +72,8 @@ impl Found {
 }
 
 impl BackupStore {
-    /// Returns the backups of a cluster, and each entry that cannot be trusted. One bad file hides no other backup.
+    /// Lists the backups of a cluster, and separately the flawed entries, such as damaged
+    /// manifests. A bad file does not hide the other backups.
     ///
     /// ```no_run
     /// # async fn example(store: hcp_etcd::backup::BackupStore) -> Result<(), hcp_etcd::backup::BackupError> {
@@ -83,7 +84,8 @@ impl BackupStore {
     /// ```
     ///
     /// # Errors
-    /// [`BackupError::Store`] if the store cannot list its files, or if another attempt may read a manifest.
+    /// [`BackupError::Store`] if the store cannot list its files, or if reading a manifest fails
+    /// with an error that a retry may fix.
     pub async fn listing(&self, cluster: &str) -> Result<Listing, BackupError> {
         let found = self.find(cluster).await?;
         self.signatures.notice(&found.files);
@@ -92,9 +94,10 @@ impl BackupStore {
         Ok(listing)
     }
 
-    /// Does the same for the last written manifests, so that the cost does not grow with the
-    /// retention. It reads all if none of these is a backup that was taken of the cluster with this
-    /// id. [`Listing::unread`] counts the others.
+    /// Returns a [`listing`](Self::listing) of only the most recently written manifests, so that
+    /// the cost does not grow with the retention. If none of these manifests is a backup taken of
+    /// the cluster with the given id, all manifests are read. [`Listing::unread`] counts the
+    /// skipped manifests.
     ///
     /// # Errors
     /// The same as for [`listing`](Self::listing).
@@ -126,12 +129,14 @@ impl BackupStore {
         Ok(self.find_among(cluster, found.files, usize::MAX).await)
     }
 
-    /// Returns only the backups of a [`listing`](Self::listing). **The first one may not be the newest,** because
-    /// that may have lost its snapshot, have a newer format, or be from the future. [`Listing::newest`] checks this.
+    /// Returns the backups of a cluster, without the flawed entries of a
+    /// [`listing`](Self::listing). **The first backup may not be the newest,** because the newest
+    /// backup may lack its snapshot, have a newer format, or be dated in the future.
+    /// [`Listing::newest`] checks for these cases.
     ///
     /// # Errors
-    /// [`BackupError::Manifest`] if a manifest is damaged, or belongs to another cluster. It may be that of the newest
-    /// backup.
+    /// [`BackupError::Manifest`] if a manifest is damaged, or belongs to another cluster. That
+    /// manifest may belong to the newest backup.
     #[doc(hidden)]
     pub async fn list(&self, cluster: &str) -> Result<Vec<Backup>, BackupError> {
         let mut found = self.find(cluster).await?;
@@ -141,10 +146,12 @@ impl BackupStore {
         found.errors.into_iter().find(is_fatal).map_or(Ok(found.backups), Err)
     }
 
-    /// Returns the backup with this [id](Backup::id), or with this name or path of its snapshot. Reads no other manifest.
+    /// Finds one backup by its [id](Backup::id), or by its snapshot's file name or path. Reads only
+    /// that backup's manifest.
     ///
     /// # Errors
-    /// [`BackupError`] if the store fails, if this backup's manifest cannot be read, or if its snapshot is missing or cut.
+    /// [`BackupError`] if the store fails, if the manifest cannot be read, or if the snapshot is
+    /// missing or truncated.
     pub async fn get(&self, cluster: &str, id: &str) -> Result<Option<Backup>, BackupError> {
         let id = id_of(id);
         if let Some(fold) = self.unstored_backup(cluster).filter(|fold| fold.id() == id) {
@@ -169,8 +176,9 @@ impl BackupStore {
         Ok(Some(backup))
     }
 
-    /// Returns the names of the manifests that only a newer version of this crate can read, newest first. If there are any, the
-    /// first backup of [`list`](Self::list) may not be the newest one. [`prune`](Self::prune) leaves their files alone.
+    /// Returns the names of the manifests that only a newer version of this crate can read, newest
+    /// first. If there are any, the first backup of [`list`](Self::list) may not be the newest one.
+    /// [`prune`](Self::prune) leaves their files alone.
     ///
     /// # Errors
     /// [`BackupError`] if the store fails.

@@ -43,8 +43,9 @@ enum Wanted<'a> {
 }
 
 impl BackupStore {
-    /// Does the same as [`fold`](Self::fold), but keeps the result in the scratch directory. It
-    /// writes nothing to the store, which may be full or read-only, and needs no signing key.
+    /// Builds a point-in-time backup as [`fold`](Self::fold) does, but keeps the result in the
+    /// scratch directory. Writes nothing to the store, so the store may be full or read-only, and
+    /// no signing key is needed.
     ///
     /// # Errors
     /// The same as for `fold`.
@@ -56,8 +57,9 @@ impl BackupStore {
         Box::pin(self.fold_wanted(cluster, Wanted::Moment(moment))).await
     }
 
-    /// Repeats a local fold, for example in another process. The result has the same id, keys,
-    /// values and revisions. Its digest can differ if the files that it was made of are gone.
+    /// Rebuilds a point-in-time backup that [`fold_locally`](Self::fold_locally) has built before,
+    /// for example in another process. The result has the same id, keys, values and revisions. The
+    /// digest can differ if the original source files are gone.
     ///
     /// # Errors
     /// [`BackupError::NotRecorded`] if its segments have expired, and the errors of

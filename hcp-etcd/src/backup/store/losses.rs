@@ -15,8 +15,9 @@ use crate::backup::{Backup, BackupError};
 use crate::clock::{Clock as _, SystemClock};
 
 impl BackupStore {
-    /// Accepts the present data of a cluster after a loss or a mass deletion, so that its newest backup is the
-    /// default again. The last backup from before the loss stays. A restore needs no such call.
+    /// Accepts a cluster's current data after a data loss or a mass deletion, so that restores
+    /// choose the newest backup by default again. The last backup from before the loss is kept. You
+    /// do not need to call this after a restore.
     ///
     /// # Errors
     /// [`BackupError`] if the store fails, has no backup of the cluster, or needs a signing key.
@@ -29,8 +30,9 @@ impl BackupStore {
         self.put_record(&acceptance_path(cluster), &acceptance).await
     }
 
-    /// Declares that the etcd of this backup is the production, if two clusters are backed up under
-    /// its name. The other cluster then counts as [the copy](Backup::is_of_copy). No backup is deleted.
+    /// Declares that this backup is from the production etcd, when two etcd clusters are backed up
+    /// under the same name. The other cluster then counts as [the copy](Backup::is_of_copy). No
+    /// backup is deleted.
     ///
     /// # Errors
     /// [`BackupError`] if the store fails, or needs a signing key.

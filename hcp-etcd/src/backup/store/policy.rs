@@ -11,9 +11,10 @@ const RULE: &str = "hcp.require-encryption";
 const EXPLANATION: &str = "While this file exists, hcp writes only encrypted data to this store.\n";
 
 impl BackupStore {
-    /// Forbids plain snapshots and segments, also for other programs. The next write creates the
-    /// file `hcp.require-encryption` in the store; delete that file to allow them again.
-    /// By default, only a store with that file requires encryption.
+    /// Forbids unencrypted snapshots and recorded changes in this store, also for other programs
+    /// that use this crate. The next write creates the marker file `hcp.require-encryption` in the
+    /// store; delete the marker to allow unencrypted writes again. Default: encryption is required
+    /// only if the marker exists.
     #[must_use]
     pub const fn with_required_encryption(mut self) -> Self {
         self.requires_encryption = true;

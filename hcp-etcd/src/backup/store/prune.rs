@@ -19,19 +19,22 @@ use super::{BackupStore, LEFT_OVER};
 type Listener<'a> = &'a (dyn Fn(&Backup) + Sync);
 
 impl BackupStore {
-    /// Deletes the backups that `retention` does not keep, and returns them. First reads the newest backup to its end:
-    /// if it is damaged, an old one may be the last good one. If several OpenShift clusters have this name, the rules
-    /// apply to each of them. A backup with a missing or incomplete snapshot does not count.
+    /// Applies a retention policy: deletes the backups that `retention` does not keep, and returns
+    /// the deleted backups. The newest backup is verified first, because an old backup may be the
+    /// last good one. If several OpenShift clusters have this name, the policy applies to each
+    /// cluster separately. A backup with a missing or incomplete snapshot does not count.
     ///
-    /// If etcd has lost its data, the last backup of those data is read too. If it is damaged, the ones before it stay.
+    /// If etcd has lost its data, the last backup from before the loss is verified too. If that
+    /// backup is damaged, the earlier backups are kept.
     ///
     /// The backups that `latest`, `last-good` or a recording build on stay as well.
     ///
-    /// Also deletes the files of killed processes, if they are a day older than the newest file.
+    /// Also deletes files that killed processes have left behind, if those files are a day older
+    /// than the newest file.
     ///
     /// # Errors
-    /// [`BackupError::Damaged`] if the newest backup is damaged. Then nothing was deleted. If the store fails, call
-    /// this function again to continue.
+    /// [`BackupError::Damaged`] if the newest backup is damaged. Then nothing was deleted. If the
+    /// store fails, call this function again to continue.
     pub async fn prune(
         &self,
         cluster: &str,
@@ -91,7 +94,8 @@ impl BackupStore {
         self.delete_all(&expired, on_deletion).await.map(|()| expired)
     }
 
-    /// Deletes one backup, even if it is the last one. Nothing else deletes an imported backup.
+    /// Deletes one backup, even the cluster's last backup. Retention never deletes an imported
+    /// backup, so use this method for imports.
     ///
     /// # Errors
     /// [`BackupError::Store`] if the store fails. Call this function again to continue.
@@ -99,8 +103,8 @@ impl BackupStore {
         self.delete_and_tell(backup, &|_| ()).await
     }
 
-    /// Returns the files of one entry, even of a flawed one or of a snapshot without a manifest. `name` is the id of its
-    /// backup, or the name of one of its files. The manifest comes first.
+    /// Returns the files that belong to one backup, flawed entry, or snapshot without a manifest.
+    /// `name` is the backup's id, or the name of one of its files. The manifest comes first.
     ///
     /// # Errors
     /// [`BackupError::Store`] if the store cannot list its files.
@@ -143,17 +147,20 @@ impl BackupStore {
     /// Deletes a backup or a flawed entry. `name` is the same as for [`files_of`](Self::files_of).
     ///
     /// # Errors
-    /// [`RestoreRefusal::IntactSnapshot`] for a flawed entry whose snapshot may be intact: a bad manifest or
-    /// signature says nothing about the snapshot. [`BackupError::Store`] if the store fails.
+    /// [`RestoreRefusal::IntactSnapshot`] for a flawed entry whose snapshot may be intact: a bad
+    /// manifest or signature says nothing about the snapshot. [`BackupError::Store`] if the store
+    /// fails.
     pub async fn delete_entry(&self, cluster: &str, name: &str) -> Result<(), BackupError> {
         self.check_deletion(cluster, name).await?;
         self.delete_files_of(cluster, name).await
     }
 
-    /// Does the same as [`delete_entry`](Self::delete_entry), **even if the snapshot of a flawed entry may be intact.**
+    /// Deletes a backup or a flawed entry as [`delete_entry`](Self::delete_entry) does, **even if
+    /// the flawed entry's snapshot may be intact.**
     ///
     /// # Errors
-    /// [`BackupError::Store`] if the store fails. [`prune`](Self::prune) later deletes the files that stay.
+    /// [`BackupError::Store`] if the store fails. [`prune`](Self::prune) later deletes the files
+    /// that stay.
     pub async fn delete_files_of(&self, cluster: &str, name: &str) -> Result<(), BackupError> {
         for file in self.files_of(cluster, name).await? {
             self.delete_object(&Path::parse(file).unwrap_or_default()).await?;

@@ -33,8 +33,10 @@ pub(in crate::backup) struct Sealed {
 }
 
 impl BackupStore {
-    /// Returns the times that a [`Recorder`](crate::backup::Recorder) has covered, and the files that cannot be used.
-    /// `backups` are those of the cluster's [`listing`](Self::listing). Reads no segment.
+    /// Returns the point-in-time recovery window: the time ranges that a
+    /// [`Recorder`](crate::backup::Recorder) has covered. Also returns the unusable files. Pass the
+    /// backups from the cluster's [`listing`](Self::listing) as `backups`. Downloads no recorded
+    /// changes.
     ///
     /// # Errors
     /// [`BackupError::Store`] if the store cannot list its files.
@@ -50,7 +52,8 @@ impl BackupStore {
         Ok(catalog.with_backups(backups.to_vec()).recorded(cluster))
     }
 
-    /// Reads all segments, and returns the damage of each file that fails its digest or its signature. Needs no private key.
+    /// Reads all segments (files of recorded changes), and returns an error for each file with a
+    /// wrong digest or signature. Needs no private key.
     ///
     /// # Errors
     /// [`BackupError::Store`] if the store cannot be read.
@@ -60,8 +63,9 @@ impl BackupStore {
         Ok(self.verify_segments(cluster).await?.damage)
     }
 
-    /// Reads all segments, and checks their digests and signatures. Needs no private key, so only a
-    /// fold compares their data with the hashes of etcd.
+    /// Reads all segments (files of recorded changes), and checks their digests and signatures.
+    /// Needs no private key, and so cannot compare the data with etcd's hashes: only a
+    /// [`fold`](Self::fold) does that.
     ///
     /// # Errors
     /// [`BackupError::Store`] if the store cannot be read.

@@ -33,31 +33,36 @@ struct Received<'a> {
 }
 
 impl BackupStore {
-    /// Takes a backup, and proves that it can be read.
+    /// Takes a snapshot of etcd, stores the snapshot as a backup, and verifies the backup by
+    /// reading it back.
     ///
-    /// The snapshot goes through a file on this machine. Otherwise, the member would have to wait for a slow bucket, and
-    /// its database would grow meanwhile. The upload begins at once, but ends only for a verified snapshot.
+    /// The snapshot is buffered in a temporary file on this machine. Otherwise, the etcd member
+    /// would have to wait for a slow bucket, and its database would grow meanwhile. The upload
+    /// begins at once, but is completed only after the snapshot is verified.
     ///
-    /// If most members agree, a failed check of another one is only a warning in the log, with the
-    /// target `hcp_etcd::unchecked`.
+    /// If a majority of the members have the same data, a member that cannot be checked only causes
+    /// a warning in the log, with the target `hcp_etcd::unchecked`.
     ///
-    /// If etcd has lost data since an earlier backup, the new backup has an [`open_loss`](Backup::open_loss).
+    /// If etcd has lost data since an earlier backup, the new backup has an
+    /// [`open_loss`](Backup::open_loss).
     ///
     /// Dropping the future is safe at any point.
     ///
     /// # Errors
-    /// [`BackupError::Untrusted`] if members cannot be compared, or if no majority agrees. Other errors contain the
-    /// object or file, and the remedy.
+    /// [`BackupError::Untrusted`] if members cannot be compared, or if no majority agrees. Other
+    /// errors contain the object or file, and the remedy.
     pub async fn take(&self, cluster: &str, client: &Client) -> Result<Backup, BackupError> {
         let _turn = self.turns.acquire().await;
         // Boxed, because the future is large.
         Box::pin(self.take_for(SystemClock.now(), cluster, client, None)).await
     }
 
-    /// Takes a backup as [`take`](Self::take) does, and stores an encrypted attachment beside its snapshot.
+    /// Takes a backup as [`take`](Self::take) does, and stores an encrypted attachment beside its
+    /// snapshot.
     ///
     /// # Errors
-    /// [`BackupError::Config`] before any work if the store has no recipients, and the errors of `take`.
+    /// [`BackupError::Config`] before any work if the store has no recipients, and the errors of
+    /// `take`.
     pub async fn take_with(
         &self,
         cluster: &str,

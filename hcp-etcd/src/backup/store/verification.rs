@@ -3,7 +3,8 @@
 use super::BackupStore;
 use crate::backup::{Backup, BackupError, Checked, Flawed, Listing, Recorded, SegmentCheck};
 
-/// The findings of [`BackupStore::verify_all`]. Only [`is_whole`](Self::is_whole) means that all is well.
+/// The findings of [`BackupStore::verify_all`]. Only [`is_whole`](Self::is_whole) means that all is
+/// well.
 #[non_exhaustive]
 #[derive(Debug, Default)]
 pub struct Verification {
@@ -32,8 +33,9 @@ impl Verification {
 }
 
 impl BackupStore {
-    /// Reads all backups and all segments of a cluster to their ends. Goes on after a bad file, so
-    /// that the result names all good backups. Needs no disk and no etcd.
+    /// Verifies all backups and all recorded changes of a cluster, by reading each file completely.
+    /// Continues after a bad file, so that the result names all good backups. Needs no disk space
+    /// and no etcd.
     ///
     /// # Errors
     /// [`BackupError::Config`] if the store has nothing under this name, because an empty result
@@ -51,7 +53,8 @@ impl BackupStore {
         Ok(verification)
     }
 
-    /// Does the same as [`verify_all`](Self::verify_all) for these backups alone, without segments.
+    /// Verifies only the given backups, as [`verify_all`](Self::verify_all) does. Recorded changes
+    /// are not read.
     pub async fn verify_each(&self, backups: &[Backup]) -> Verification {
         let mut verification = Verification::default();
         for backup in backups {

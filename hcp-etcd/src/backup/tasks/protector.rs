@@ -29,8 +29,11 @@ use crate::{Client, ClientOptions, DiscoveryError};
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// Protects one etcd: a [`Monitor`](crate::Monitor), [`Backups`](crate::backup::Backups) with their retention,
-/// a [`Recorder`](crate::backup::Recorder) and [`Drills`](crate::backup::Drills). It repairs nothing.
+/// Keeps one etcd restorable, with scheduled backups, point-in-time recovery and test restores.
+///
+/// A protector combines a [`Monitor`](crate::Monitor), [`Backups`](crate::backup::Backups) with
+/// their retention, a [`Recorder`](crate::backup::Recorder) and [`Drills`](crate::backup::Drills).
+/// A protector does not repair etcd.
 ///
 /// ```no_run
 /// use hcp_etcd::backup::{BackupStore, Protector};
@@ -44,6 +47,17 @@ const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 ///     .await?;
 /// # Ok(()) }
 /// ```
+///
+/// # Defaults
+///
+/// - A backup is taken every hour: see [`with_schedule`](Self::with_schedule).
+/// - Retention keeps the 3 newest backups, and 24 hourly, 7 daily, 4 weekly and 6 monthly backups:
+///   see [`with_retention`](Self::with_retention).
+/// - Changes are stored every 5 seconds, and the point-in-time recovery window is 24 hours: see
+///   [`with_recording`](Self::with_recording).
+/// - A drill (test restore) runs once a day, and needs the `etcd` binary: see
+///   [`with_drills`](Self::with_drills).
+/// - No port is opened: see [`with_listener`](Self::with_listener).
 #[derive(Debug)]
 pub struct Protector {
     store: BackupStore,
@@ -82,9 +96,11 @@ pub enum ProtectError {
 }
 
 impl Protector {
-    /// Creates the protection of the etcd behind these endpoints. `cluster` is its name in the store and in metrics.
+    /// Creates a protector for the etcd at these endpoints. `cluster` is the etcd's name in the
+    /// backup store and in metrics.
     ///
-    /// It takes a backup every hour, stores the changes every five seconds, keeps them for a day, and drills once a day.
+    /// By default, the protector takes a backup every hour, stores the changes every five seconds,
+    /// keeps a recovery window of 24 hours, and runs a test restore once a day.
     #[must_use]
     pub fn new(
         store: BackupStore,
@@ -96,7 +112,8 @@ impl Protector {
         Self::of(store, cluster.into(), Target::Endpoints(endpoints, Box::new(options)))
     }
 
-    /// Does the same for the members of a [`StatefulSet`](HostedEtcd::of_stateful_set), also when it is scaled.
+    /// Creates a protector for the etcd in a [`StatefulSet`](HostedEtcd::of_stateful_set), with the
+    /// defaults of [`new`](Self::new). The protector follows the members when the set is scaled.
     #[cfg(feature = "kube")]
     #[must_use]
     pub fn of_stateful_set(
@@ -123,29 +140,32 @@ impl Protector {
         }
     }
 
-    /// Sets the times at which backups are taken. Default: every hour.
+    /// Sets the backup schedule. Default: every hour.
     #[must_use]
     pub const fn with_schedule(mut self, schedule: Schedule) -> Self {
         self.schedule = schedule;
         self
     }
 
-    /// Sets the rules for keeping backups. [`Retention`] lists the defaults.
+    /// Sets the retention policy for backups. Default: the 3 newest backups, and 24 hourly, 7
+    /// daily, 4 weekly and 6 monthly backups.
     #[must_use]
     pub const fn with_retention(mut self, retention: Retention) -> Self {
         self.retention = retention;
         self
     }
 
-    /// Sets the time between two segments, and the time for which each moment stays. Defaults: 5 s, and one day.
+    /// Configures continuous backup. `period` is the interval at which recorded changes are written
+    /// to the store, and `keep` is the point-in-time recovery window. Defaults: 5 seconds and 24
+    /// hours.
     #[must_use]
     pub fn with_recording(mut self, period: Duration, keep: Duration) -> Self {
         (self.period, self.keep) = (super::continuous::usable_period(period), keep);
         self
     }
 
-    /// Sets the times of drills. `None` turns them off; they need `etcd`, and the private key of an encrypted store.
-    /// Default: once a day.
+    /// Sets the schedule for drills (test restores), or turns drills off with `None`. Drills need
+    /// the `etcd` binary, and the private key if the store is encrypted. Default: once a day.
     #[must_use]
     pub const fn with_drills(mut self, schedule: Option<Schedule>) -> Self {
         self.drills = schedule;
@@ -159,33 +179,36 @@ impl Protector {
         self
     }
 
-    /// Serves the metrics of this registry too, such as those of your process. It must have no
-    /// prefix. [`with_metrics`](Self::with_metrics) overrides this setting.
+    /// Also serves the metrics in this registry at `/metrics`, such as your process metrics. The
+    /// registry must have no prefix. [`with_metrics`](Self::with_metrics) overrides this setting.
     #[must_use]
     pub fn with_registry(mut self, registry: Registry) -> Self {
         self.registry = registry;
         self
     }
 
-    /// Puts the metrics into your registry. A [listener](Self::with_listener) then serves only
-    /// `/readyz` and `/livez`. By default, a protector has its own registry.
+    /// Reports the protector's metrics to your own registry. A [listener](Self::with_listener) then
+    /// serves only `/readyz` and `/livez`. By default, a protector has its own registry.
     #[must_use]
     pub fn with_metrics(mut self, metrics: &ProtectorMetrics) -> Self {
         self.state.metrics = Some(metrics.clone());
         self
     }
 
-    /// Returns a channel with the state. Once the protector has ended or is dropped, it is not ready.
+    /// Returns a watch channel with the protector's readiness and current problems. After the
+    /// protector has ended or was dropped, the channel reports "not ready".
     #[must_use]
     pub fn subscribe(&self) -> watch::Receiver<Protection> {
         self.state.subscribe()
     }
 
-    /// Protects etcd until `stop` is cancelled. While etcd or the store is down, it keeps trying, and is not ready.
-    /// After the stop, it stores the last writes, and gives a running backup 15 seconds to finish.
+    /// Protects etcd until `stop` is cancelled. While etcd or the store is down, the protector
+    /// keeps retrying, and is not ready. On shutdown, the protector stores the last writes, and
+    /// gives a running backup 15 seconds to finish.
     ///
     /// # Errors
-    /// [`ProtectError`] if only other settings, credentials or permissions can help.
+    /// [`ProtectError`] if retrying cannot help, because settings, credentials or permissions are
+    /// wrong.
     pub async fn run(mut self, stop: CancellationToken) -> Result<(), ProtectError> {
         if self.drills.is_some() {
             self.store.check_drills().await.map_err(ProtectError::NoDrills)?;

@@ -33,8 +33,9 @@ pub struct RestoreRequest {
     pub cluster: String,
     /// The data. Default: the newest in the store.
     pub data: DataChoice,
-    /// Begins a new restore, although another one is unfinished or has just ended. With `last-good`, it
-    /// goes back behind a restore of the last day that has chosen too old data. Default: `false`.
+    /// Begins a new restore, although another restore is unfinished or has just ended. With
+    /// `last-good`, the new restore ignores a restore of outdated data within the last day.
+    /// Default: `false`.
     pub anew: bool,
     /// Restores even if a member has newer data. The newer data stay on the member's disk. Default: `false`.
     pub ignore_survivor: bool,

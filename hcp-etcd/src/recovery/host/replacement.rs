@@ -26,11 +26,13 @@ const DEADLINE: Duration = Duration::from_secs(60 * 60);
 /// The shortest time between two searches for the client URL of the new member.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(3);
 
-/// The plan to replace the stopped member on this host, while the other members serve. `Display` shows it.
+/// Replaces the stopped etcd member on this host, while the other members keep serving. `Display`
+/// prints the plan.
 ///
-/// An [`Executor`] does the work, with all its proofs. It compares the old data with a snapshot of the
-/// cluster, removes the old member, adds a learner, and sets the old data aside. When etcd has started
-/// and caught up, it promotes the learner, and compares all members. After a kill, plan and run again.
+/// An [`Executor`] does the work, with all its safety checks. The executor compares the old data
+/// with a snapshot of the cluster, removes the old member, adds a learner, and sets the old data
+/// aside. When etcd has started and caught up, the executor promotes the learner, and compares all
+/// members. If the process is killed, plan and run again.
 ///
 /// ```no_run
 /// use hcp_etcd::recovery::{HostMember, HostReplacement};
@@ -48,6 +50,14 @@ const SEARCH_INTERVAL: Duration = Duration::from_secs(3);
 /// println!("{}", plan.run(&CancellationToken::new(), |_| ()).await?);
 /// # Ok(()) }
 /// ```
+///
+/// # Defaults
+///
+/// - The new member keeps the old member's name, and the peer URL from the member list.
+/// - The old data stay in the data directory.
+/// - The replacement is refused if the old data may hold writes that the cluster lacks: see
+///   [`plan_accepting_cluster`](Self::plan_accepting_cluster).
+/// - The timeout for the new member to start and catch up is one hour.
 #[derive(Debug, Serialize)]
 pub struct HostReplacement {
     #[serde(skip)]
@@ -68,13 +78,14 @@ pub struct HostReplacement {
 }
 
 impl HostReplacement {
-    /// Makes all checks that need no snapshot, and changes nothing.
+    /// Plans the replacement: runs all checks that need no snapshot, and changes nothing.
     ///
-    /// `client` comes from [`Client::discover`]. The run keeps its notes and an unencrypted snapshot
-    /// below `directory`, and deletes both when the cluster is healthy.
+    /// `client` comes from [`Client::discover`]. The run keeps its state and an unencrypted
+    /// snapshot below `directory`, and deletes both when the cluster is healthy.
     ///
     /// # Errors
-    /// [`ReplacementError`] with the remedy, for example while the member runs, or without a quorum.
+    /// [`ReplacementError`] with the remedy, for example while the member runs, or without a
+    /// quorum.
     pub async fn plan(
         client: &Client,
         member: HostMember,
@@ -83,8 +94,9 @@ impl HostReplacement {
         Box::pin(Self::make(client, member, directory.as_ref(), false)).await
     }
 
-    /// Does the same as [`plan`](Self::plan), but sets the old data aside even if they may hold
-    /// writes that the cluster lacks. Call this only if the serving members have the right data.
+    /// Plans the replacement as [`plan`](Self::plan) does, but the run sets the old data aside even
+    /// if those data may hold writes that the cluster lacks. Call this only if the serving members
+    /// have the right data.
     ///
     /// # Errors
     /// The same as for `plan`.
@@ -142,7 +154,8 @@ impl HostReplacement {
     /// [`Outcome::Healthy`] means that the replacement is finished.
     ///
     /// # Errors
-    /// [`ReplacementError`] if a step fails, and another observation does not help.
+    /// [`ReplacementError`] if a step fails, and a retry after observing the cluster again does not
+    /// help.
     pub async fn run(
         self,
         cancel: &CancellationToken,

@@ -18,13 +18,14 @@ use crate::snapshot::restore::{check, restore_verified};
 use crate::snapshot::{RestoreMember, RestoreOptions};
 use crate::topology::{EtcdUrl, MemberName};
 
-/// The plan for one host. `Display` shows it.
+/// Restores the etcd member on this host from a backup. `Display` prints the plan.
 ///
-/// Stop all members, and run the same program on each host. The hosts agree on the data and on the
-/// new cluster through the store, so a repeat after a kill is safe. The old data stay.
+/// Stop all members, and run the same program on each host. The hosts use the backup store to agree
+/// on the data and on the new cluster, so you can safely repeat a restore that was killed. The
+/// member's old data are kept.
 ///
-/// If a majority of the old members still answers at other addresses, the restore makes
-/// [a copy](RestoreRequest::is_copy), and the plan says so.
+/// If a majority of the old members still answers at other addresses, the restore creates [a
+/// copy](RestoreRequest::is_copy) beside the original cluster, and the plan says so.
 ///
 /// ```no_run
 /// use hcp_etcd::backup::{BackupStore, HostOptions, HostRestore, RestoreRequest};
@@ -36,6 +37,16 @@ use crate::topology::{EtcdUrl, MemberName};
 /// println!("{}", plan.run().await?); // says when etcd may be started
 /// # Ok(()) }
 /// ```
+///
+/// # Defaults
+///
+/// [`RestoreRequest`] and [`HostOptions`] change these defaults:
+///
+/// - The newest data in the store are restored, including recorded changes.
+/// - The restore is refused if this host's member has newer data than the store.
+/// - The new cluster has the members and peer URLs that the backup lists.
+/// - The new files get the same owner as the old data.
+/// - The write-ahead log is in the data directory.
 #[derive(Debug, Serialize)]
 pub struct HostRestore {
     #[serde(skip)]
@@ -62,7 +73,8 @@ pub struct HostRestore {
 }
 
 impl HostRestore {
-    /// Downloads the data, and makes all checks. Changes neither the store nor the data directory.
+    /// Plans the restore: downloads the data, and runs all checks. Changes neither the store nor
+    /// the data directory.
     ///
     /// # Errors
     /// [`BackupError::Refused`] with the remedy, and the errors of [`BackupStore::choose`].
@@ -172,14 +184,16 @@ impl HostRestore {
         Ok(plan)
     }
 
-    /// Returns what the data of this plan leave out, or cannot prove.
+    /// Returns the plan's warnings, for example about writes that the chosen data lack or may lack.
     #[must_use]
     pub fn warnings(&self) -> &[DataWarning] {
         &self.findings.warnings
     }
 
-    /// Makes a backup of the data of this host's member, which must be stopped. If the other backups are
-    /// encrypted and the store has no recipients, the backup is encrypted to the store's identities.
+    /// Backs up the data directory of this host's member, which must be stopped. Use this method if
+    /// the member is a *survivor*, which has newer data than the store. If the other backups are
+    /// encrypted and the store has no recipients, the backup is encrypted to the store's
+    /// identities.
     ///
     /// # Errors
     /// The errors of [`BackupStore::import`].
@@ -193,13 +207,14 @@ impl HostRestore {
         store.import_survivor(cluster, &host.database(), &options).await
     }
 
-    /// Returns `true` if the member has the data of this restore already.
+    /// Returns `true` if this host's member already has the data from this restore.
     #[must_use]
     pub const fn is_restored(&self) -> bool {
         self.is_restored
     }
 
-    /// Gives the member its new data, and tells the other hosts.
+    /// Writes the restored data into the member's data directory, and records the progress in the
+    /// store for the other hosts. The result says when etcd may be started.
     ///
     /// # Errors
     /// [`BackupError`] with the remedy. Plan and run again before you start etcd.
