@@ -28,7 +28,7 @@ use super::{ControllerError, Gate};
 /// The time for which failed steps are repeated. An API server may be rebooting.
 pub(super) const RETRY_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// Drains single nodes, for a host that decides itself which node goes next. Cheap to clone.
+/// Drains one node at a time, for a program that chooses the nodes itself. Cheap to clone.
 ///
 /// ```no_run
 /// # use hcp_nodepool::kube::{ControllerError, NodeDrain};
@@ -42,15 +42,27 @@ pub(super) const RETRY_TIMEOUT: Duration = Duration::from_secs(300);
 /// # Ok(()) }
 /// ```
 ///
-/// Evictions respect `PodDisruptionBudget`s. All progress is in annotations of the node, so the
-/// process may be killed at any time. Once the pods have left, only [`Self::undo`] lifts the cordon.
+/// Evictions respect `PodDisruptionBudget`s. All progress is stored in the node's annotations, so
+/// the process may be killed at any time. Once the pods have left, only [`Self::undo`] uncordons
+/// the node.
 ///
 /// A drain knows nothing of other nodes. For control-plane nodes, or to wait until evicted pods are
 /// back, use a [`NodeRollout`](super::NodeRollout).
 ///
+/// # Defaults
+///
+/// - A drain has no timeout: see [`Self::with_deadline`] and [`Self::with_force_after`].
+/// - Each pod gets its own termination grace period.
+/// - The timeout for volumes to detach is two minutes.
+/// - On an unresponsive node, the drain waits until five minutes after a pod's grace period.
+/// - [`Self::plain`] takes no [`Precaution`]. [`Self::new`] takes all precautions, and so uncordons
+///   the node after ten minutes without progress.
+/// - There are no [gates](Gate), protected pods or spared pods.
+///
 /// # Permissions
 ///
-/// `list` and `patch` for `nodes`, `list` for `pods` and `poddisruptionbudgets`, and `create` for `pods/eviction`.
+/// `list` and `patch` for `nodes`, `list` for `pods` and `poddisruptionbudgets`, and `create` for
+/// `pods/eviction`.
 #[derive(Clone)]
 pub struct NodeDrain {
     pub(super) client: Client,
@@ -80,8 +92,8 @@ pub enum Precaution {
 }
 
 impl NodeDrain {
-    /// Creates a drain that only cordons, evicts and waits, as `kubectl drain` does. It marks its
-    /// cordons with `owner`, such as the name of your program.
+    /// Creates a drain that only cordons, evicts and waits, as `kubectl drain` does. The drain
+    /// marks each cordon with `owner`, such as your program's name.
     #[must_use]
     pub fn plain(client: Client, owner: impl Into<String>) -> Self {
         Self {
@@ -105,36 +117,40 @@ impl NodeDrain {
         Self { precautions, ..Self::plain(client, owner) }
     }
 
-    /// Turns a precaution off.
+    /// Turns off one [`Precaution`], a safeguard that [`Self::new`] turns on.
     #[must_use]
     pub fn without(mut self, precaution: Precaution) -> Self {
         self.precautions.retain(|taken| *taken != precaution);
         self
     }
 
-    /// [Fails](DrainPhase::Failed) a drain that has not ended at this time, as `kubectl drain --timeout`
-    /// does. The drain then writes nothing more, and its cordon stays. Default: no deadline.
+    /// Sets the time at which an unfinished drain [fails](DrainPhase::Failed), like
+    /// `kubectl drain --timeout`. After the deadline, the drain writes nothing more, and the node
+    /// stays cordoned. Default: no deadline.
     #[must_use]
     pub const fn with_deadline(mut self, deadline: Timestamp) -> Self {
         self.evictions.deadline = Some(deadline);
         self
     }
 
-    /// Ends a drain as [`Incomplete`](DrainPhase::Incomplete) if pods are left after this time, as
-    /// `nodeDrainTimeout` does. Such a drain is neither refused nor given back, and holds no pods.
-    /// Default, and the meaning of 0: no limit.
+    /// Sets a drain timeout, like `nodeDrainTimeout`: if pods are left after this time, the drain
+    /// ends as [`Incomplete`](DrainPhase::Incomplete). A drain with a timeout is never refused,
+    /// never uncordons for lack of progress, and delays no eviction for the sake of blocked pods.
+    /// Default, and the meaning of 0: no timeout.
     ///
-    /// The time stands still while nobody takes steps, so follow [`DrainOutcome::again_after`].
+    /// The timeout is paused while nobody calls the drain, so call again after
+    /// [`DrainOutcome::again_after`].
     #[must_use]
     pub fn with_force_after(mut self, time: Duration) -> Self {
         self.timeout = Some(signed(time));
         self
     }
 
-    /// Deletes the pods that are left before the [forced end](Self::with_force_after), as `kubectl drain
-    /// --disable-eviction` does. **This bypasses their budgets,** but lets them shut down. Each pod is
-    /// deleted one grace period before the end, but not in the first half of the time. Default: the
-    /// pods keep running. This needs the permission `delete` for `pods`, and does nothing without a forced end.
+    /// Deletes the remaining pods shortly before the [drain timeout](Self::with_force_after), like
+    /// `kubectl drain --disable-eviction`. **This bypasses their `PodDisruptionBudget`s,** but lets
+    /// the pods shut down gracefully. Each pod is deleted one grace period before the timeout
+    /// expires, but not in the first half of the timeout. Needs the permission `delete` for `pods`,
+    /// and has no effect without a drain timeout. Default: the pods keep running.
     #[must_use]
     pub const fn with_deletion_before_forced_end(mut self) -> Self {
         self.evictions.deletes_before_end = true;
@@ -153,8 +169,9 @@ impl NodeDrain {
         self
     }
 
-    /// Gives each evicted pod this time to shut down, in whole seconds. The minimum is one second,
-    /// because 0 would remove a pod that still runs. Default: the pod's own grace period.
+    /// Overrides the termination grace period of each evicted pod, in whole seconds. The minimum is
+    /// one second, because 0 would remove a pod that still runs. Default: the pod's own grace
+    /// period.
     #[must_use]
     pub fn with_grace_period(mut self, time: Duration) -> Self {
         let seconds = signed(time).as_secs().clamp(1, i32::MAX.into());
@@ -163,16 +180,17 @@ impl NodeDrain {
         self
     }
 
-    /// On a node that does not respond, waits only this long after the eviction of a pod, and not
-    /// at all for volumes. A node that is only cut off still runs these pods.
-    /// Default: five minutes after the pod's grace period.
+    /// Sets how long the drain waits for an evicted pod on an unresponsive node. On such a node,
+    /// the drain does not wait for volumes. A node that is only cut off from the network still runs
+    /// these pods. Default: five minutes after the pod's grace period.
     #[must_use]
     pub fn with_dead_node_timeout(mut self, timeout: Duration) -> Self {
         self.pod_choice.dead_node_timeout = Some(signed(timeout));
         self
     }
 
-    /// Neither cordons nor reports the end while this gate is closed. Each call adds a gate. Default: none.
+    /// Adds a [`Gate`], a check of your own. While the check fails, the drain neither cordons the
+    /// node nor reports the node as drained. Each call adds a gate. Default: none.
     #[must_use]
     pub fn with_gate(mut self, gate: Gate) -> Self {
         self.pod_choice.servers.extend(gate.is_server.clone());
@@ -180,11 +198,12 @@ impl NodeDrain {
         self
     }
 
-    /// With [`Precaution::GiveBack`], uncordons the node if no pod has left or used its grace period
-    /// for this time. Default: ten minutes.
+    /// Sets how long a drain may make no progress before [`Precaution::GiveBack`] uncordons the
+    /// node. Progress means that a pod has left, or is using its grace period. Default: ten
+    /// minutes.
     ///
-    /// The next attempt begins when no pod is blocked any more, or after four times as long. Each
-    /// attempt gets twice the time of the one before.
+    /// The next attempt begins when no pod is blocked any more, or after four times this duration.
+    /// Each attempt gets twice as much time as the previous attempt.
     #[must_use]
     pub fn with_give_back_after(mut self, time: Duration) -> Self {
         self.patience = signed(time);
@@ -216,7 +235,8 @@ impl NodeDrain {
         self
     }
 
-    /// Never evicts these pods, and does not cordon their nodes. Each call adds pods. Default: none.
+    /// Selects pods that must never be evicted. A node with such a pod is not cordoned. Each call
+    /// adds pods. Default: none.
     #[must_use]
     pub fn with_protected_pods(
         mut self,
@@ -226,7 +246,8 @@ impl NodeDrain {
         self
     }
 
-    /// Leaves these pods on the node, as those of a `DaemonSet`. Each call adds pods. Default: none.
+    /// Selects pods that the drain leaves running on the node, like `DaemonSet` pods. Each call
+    /// adds pods. Default: none.
     #[must_use]
     pub fn with_spared_pods(
         mut self,
@@ -236,11 +257,13 @@ impl NodeDrain {
         self
     }
 
-    /// Takes steps until the drain has ended in any way. `report` gets the outcome whenever its text changes.
+    /// Drains the node, and waits until the drain has ended, successfully or not: check
+    /// [`DrainOutcome::is_drained`]. `report` gets the outcome whenever its text changes.
     ///
     /// # Errors
     ///
-    /// A request has failed. Temporary failures are retried for five minutes, or until the deadline.
+    /// A request has failed. Temporary failures are retried for five minutes, or until the
+    /// deadline.
     pub async fn finish(
         &self,
         node: &str,
@@ -249,17 +272,17 @@ impl NodeDrain {
         Ok(self.take_turns(node, |turn| report(&turn.outcome)).await?.outcome)
     }
 
-    /// Cordons, evicts or gives back what is due, and returns. Call this from your `reconcile`, and
-    /// again after [`DrainOutcome::recheck_after`].
+    /// Advances the drain without waiting for its end: cordons, evicts or uncordons as needed, and
+    /// returns. Call this from your `reconcile`, and again after [`DrainOutcome::recheck_after`].
     ///
     /// # Errors
     ///
-    /// A request has failed. The next turn continues.
+    /// A request has failed. The next call continues the drain.
     pub async fn turn(&self, node: &str, now: Timestamp) -> Result<DrainOutcome, ControllerError> {
         Ok(self.bounded_turn(node, now).await?.outcome)
     }
 
-    /// Returns what a drain would do with each pod, and writes nothing. Gates are asked, but
+    /// Returns what a drain would do with each pod, and changes nothing. Gates are checked, but
     /// admission webhooks are not. The phase is [`DrainPhase::Planned`] or [`DrainPhase::Refused`].
     ///
     /// # Errors
@@ -298,7 +321,8 @@ impl NodeDrain {
         }
     }
 
-    /// Does the same as [`Self::turn`], and returns the rule for which the drain waits. Call this every few seconds.
+    /// Does the same as [`Self::turn`], and returns the rule for which the drain waits. Call this
+    /// every few seconds.
     ///
     /// # Errors
     ///
@@ -313,8 +337,8 @@ impl NodeDrain {
         Box::pin(async move { self.bounded_turn(node, now).await?.into_status() })
     }
 
-    /// Takes the cordon back, and removes all traces of the drain. The cordon of anybody else stays, also
-    /// if that person has lifted our cordon before.
+    /// Uncordons the node, and removes all traces of the drain. A cordon that somebody else has set
+    /// stays, also if that person first lifted this drain's cordon.
     ///
     /// # Errors
     ///

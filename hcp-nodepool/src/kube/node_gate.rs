@@ -21,8 +21,11 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 type Ask =
     Arc<dyn Fn(Node, Option<Client>) -> BoxFuture<'static, Result<(), GateError>> + Send + Sync>;
 
-/// A condition for a [`NodeRollout`](super::NodeRollout) or a [`NodeDrain`](super::NodeDrain). It is asked
-/// before each cordon, and again after the drain. The module `hcp::gates` has gates for etcd and alerts.
+/// A check that must pass before a node is cordoned or updated, such as "no critical alert fires".
+///
+/// Add a gate to a [`NodeRollout`](super::NodeRollout) or a [`NodeDrain`](super::NodeDrain). A gate
+/// is *open* while its check passes, and *closed* otherwise. The module `hcp::gates` has gates for
+/// etcd and alerts.
 ///
 /// ```
 /// use hcp_nodepool::kube::Gate;
@@ -33,6 +36,13 @@ type Ask =
 ///     })
 /// }
 /// ```
+///
+/// # Defaults
+///
+/// - The check runs before each cordon, and again after the drain: see [`Self::only_before_cordon`]
+///   and [`Self::only_after_drain`].
+/// - The check has a fixed timeout of 20 seconds. A check that times out does not pass.
+/// - The gate depends on no pods: see [`Self::with_server_pods`].
 #[derive(Clone)]
 pub struct Gate {
     name: String,
@@ -63,8 +73,9 @@ pub(super) enum Stage {
 }
 
 impl Gate {
-    /// Creates a gate that is closed while `ask` fails for the next node, or takes over 20 seconds.
-    /// For an async closure that captures values, use [`Self::from_fn`].
+    /// Creates a gate from the check `ask`, which gets the node to drain. The gate is closed while
+    /// `ask` returns an error, or exceeds the timeout of 20 seconds. For an async closure that
+    /// captures values, use [`Self::from_fn`].
     pub fn new<F>(name: impl Into<String>, ask: impl Fn(Node) -> F + Send + Sync + 'static) -> Self
     where
         F: Future<Output = Result<(), String>> + Send + 'static,
@@ -73,7 +84,8 @@ impl Gate {
         Self::from_fn(name, move |node| ask(node))
     }
 
-    /// Does the same as [`Self::new`], and clones the closure for each question.
+    /// Creates a gate as [`Self::new`] does, from an async closure that captures values. The
+    /// closure is cloned for each check.
     pub fn from_fn<F>(
         name: impl Into<String>,
         ask: impl FnOnce(Node) -> F + Clone + Send + Sync + 'static,
@@ -84,7 +96,8 @@ impl Gate {
         Self::from_check(name, move |node, _| ask(node).map_err(GateError::Closed))
     }
 
-    /// Does the same as [`Self::from_fn`], with a typed answer. `ask` also gets the client of the drain.
+    /// Creates a gate as [`Self::from_fn`] does, from a check that returns a [`GateError`] instead
+    /// of a string. `ask` also gets the drain's Kubernetes client.
     pub fn from_check<F>(
         name: impl Into<String>,
         ask: impl FnOnce(Node, Option<Client>) -> F + Clone + Send + Sync + 'static,
@@ -96,22 +109,26 @@ impl Gate {
         Self { name: name.into(), ask, only_stage: None, is_server: None }
     }
 
-    /// Does not ask again after the drain. Use this if the evictions themselves close the gate.
+    /// Checks the gate only before the cordon, and not again after the drain. Use this if the
+    /// evictions themselves make the check fail.
     #[must_use]
     pub const fn only_before_cordon(mut self) -> Self {
         self.only_stage = Some(Stage::BeforeCordon);
         self
     }
 
-    /// Does not ask before the cordon. Use this if the gate waits for a reaction to the cordon or to
-    /// the evictions. This replaces [`Self::only_before_cordon`].
+    /// Checks the gate only after the drain, and not before the cordon. Use this if the gate waits
+    /// for a reaction to the cordon or to the evictions. This replaces
+    /// [`Self::only_before_cordon`].
     #[must_use]
     pub const fn only_after_drain(mut self) -> Self {
         self.only_stage = Some(Stage::AfterDrain);
         self
     }
 
-    /// Selects the pods that this gate needs for its answer, and replaces an earlier selection. Default: none.
+    /// Selects the pods that answer this gate's check, such as the Prometheus pods, so that
+    /// evicting those pods cannot block the drain for ever. Replaces an earlier selection. Default:
+    /// none.
     ///
     /// A drained node passes an [unreachable](GateError::Unreachable) gate if all of this holds:
     ///
@@ -127,7 +144,8 @@ impl Gate {
         self
     }
 
-    /// Asks whether the node may go. With `cluster`, a gate can look up the pods of the node.
+    /// Runs the gate's check for this node, and returns `Ok` if the gate is open. With the client
+    /// `cluster`, the check can look up the node's pods.
     ///
     /// # Errors
     ///

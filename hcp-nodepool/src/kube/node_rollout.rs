@@ -41,7 +41,8 @@ use crate::rollout::{Action, Plan, RolloutRule, Strategy, Update};
 /// The longest time between two steps of [`NodeRollout::next`].
 const POLL_INTERVAL: SignedDuration = SignedDuration::from_secs(10);
 
-/// Drains the outdated nodes of any Kubernetes cluster in turn. You update them: reboot or reimage.
+/// Drains the outdated nodes of any Kubernetes cluster in turn, so that your code can update each
+/// node, for example with a reboot or a new image.
 ///
 /// ```no_run
 /// # use hcp_nodepool::k8s_openapi::api::core::v1::Node;
@@ -59,18 +60,32 @@ const POLL_INTERVAL: SignedDuration = SignedDuration::from_secs(10);
 /// So `is_outdated` must read something that changes only *after* the update, such as the version
 /// of the kernel or of the kubelet.
 ///
-/// Control-plane nodes go one at a time, and only while the others and their static pods are ready.
+/// Control-plane nodes are drained one at a time, and only while the other control-plane nodes and
+/// their static pods are ready.
 ///
-/// The next node goes only when the critical `DaemonSet`s of the last one, and its evicted workloads
-/// with a budget, are ready again. The last ready pod of any other evicted workload keeps its node
-/// for up to five minutes. A [`Gate`] adds a condition of your own.
+/// The next node is drained only when the previous node's critical `DaemonSet`s, and its evicted
+/// workloads with a `PodDisruptionBudget`, are ready again. For any other evicted workload, the
+/// last ready pod delays its node's drain for up to five minutes. A [`Gate`] adds a check of your
+/// own.
 ///
-/// Each node is drained by a [`NodeDrain`]. Evictions respect `PodDisruptionBudget`s. The pods of `DaemonSet`s and static pods stay. Pods
-/// without a controller, and the data in `emptyDir` volumes, are lost unless you
-/// [protect](Self::with_protected_pods) them.
+/// Each node is drained by a [`NodeDrain`]. Evictions respect `PodDisruptionBudget`s. The pods of
+/// `DaemonSet`s and static pods stay. Pods without a controller, and the data in `emptyDir`
+/// volumes, are lost unless you [protect](Self::with_protected_pods) them.
 ///
 /// A node that somebody else has cordoned is neither drained nor uncordoned, and counts as out of
 /// service. So does a node that is not ready, and one whose `Node` is deleted during its update.
+///
+/// # Defaults
+///
+/// - All nodes are selected, and one node is out of service at a time.
+/// - The rollout stops if an updated node or an evicted workload is not ready within 30 minutes:
+///   see [`Self::with_strategy`].
+/// - A drain has no timeout: see [`Self::with_force_after`].
+/// - Every [`Precaution`] is on. After ten minutes without progress, a node is uncordoned, and
+///   other nodes go first.
+/// - The timeout for volumes to detach is two minutes.
+/// - An update counts as lost after ten minutes: see [`Self::with_lost_update_timeout`].
+/// - There are no gates, health checks or protected pods.
 ///
 /// # Restarts and replicas
 ///
@@ -83,7 +98,8 @@ const POLL_INTERVAL: SignedDuration = SignedDuration::from_secs(10);
 ///
 /// `list` and `patch` for `nodes`, `list` for `pods` and `poddisruptionbudgets`, `create` for
 /// `pods/eviction`, and in the namespace `get`, `create`, `update` and `delete` for `configmaps`.
-/// With `get` for `deployments`, `statefulsets` and `replicasets`, it also notices pods that are not created.
+/// With `get` for `deployments`, `statefulsets` and `replicasets`, it also notices pods that are
+/// not created.
 pub struct NodeRollout {
     client: Client,
     namespace: String,
@@ -116,7 +132,8 @@ type IsOutdated<'a> = &'a (dyn Fn(&KubeNode) -> bool + Sync);
 type HealthCheck = Box<dyn Fn(KubeNode) -> BoxFuture<'static, Result<(), String>> + Send + Sync>;
 
 impl NodeRollout {
-    /// A rollout over all nodes, one at a time. It keeps its ConfigMap in `namespace`.
+    /// Creates a rollout over all nodes, one node at a time. The rollout stores its progress in a
+    /// ConfigMap in `namespace`.
     ///
     /// To continue a rollout, give the same namespace and name.
     #[must_use]
@@ -142,7 +159,8 @@ impl NodeRollout {
         }
     }
 
-    /// Limits the rollout to these nodes. Select the updated ones too: the budget counts them. Default: all nodes.
+    /// Limits the rollout to the selected nodes. Also select the nodes that are already updated,
+    /// because the limit on unavailable nodes counts them. Default: all nodes.
     #[must_use]
     pub fn with_nodes(
         mut self,
@@ -152,24 +170,25 @@ impl NodeRollout {
         self
     }
 
-    /// Sets the budget and the other limits. Use [`Update::InPlace`], without repairs.
-    /// Default: one node at a time, with a deadline of 30 minutes.
+    /// Sets how many nodes may be unavailable at once, and the other limits. The strategy must use
+    /// [`Update::InPlace`], without repairs. Default: one node at a time, with a deadline of 30
+    /// minutes.
     #[must_use]
     pub fn with_strategy(mut self, strategy: Strategy) -> Self {
         self.strategy = strategy;
         self
     }
 
-    /// Returns a node after this time although pods are left, as `nodeDrainTimeout` does.
-    /// This overrides `PodDisruptionBudget`s. By default, a drain has no limit.
+    /// Sets a drain timeout, like `nodeDrainTimeout`: after this time, the node is returned for its
+    /// update although pods are left. This overrides `PodDisruptionBudget`s. Default: no timeout.
     #[must_use]
     pub fn with_force_after(mut self, time: Duration) -> Self {
         self.drain = self.drain.with_force_after(time);
         self
     }
 
-    /// Deletes the pods that are left before the forced end, despite their budgets: see
-    /// [`NodeDrain::with_deletion_before_forced_end`].
+    /// Deletes the remaining pods shortly before the drain timeout, despite their
+    /// `PodDisruptionBudget`s: see [`NodeDrain::with_deletion_before_forced_end`].
     #[must_use]
     pub const fn with_deletion_before_forced_end(mut self) -> Self {
         self.drain.evictions.deletes_before_end = true;
@@ -185,8 +204,9 @@ impl NodeRollout {
         self
     }
 
-    /// Uncordons a node if no pod has left it for this time, or a gate has kept it waiting, and takes
-    /// other nodes first. Default: ten minutes. See [`NodeDrain::with_give_back_after`].
+    /// Sets how long a drain may make no progress, or wait for a gate. After this time, the rollout
+    /// uncordons the node, and drains other nodes first. Default: ten minutes. See
+    /// [`NodeDrain::with_give_back_after`].
     #[must_use]
     pub fn with_give_back_after(mut self, time: Duration) -> Self {
         self.drain = self.drain.with_give_back_after(time);
@@ -202,7 +222,8 @@ impl NodeRollout {
         self
     }
 
-    /// Turns a precaution off. By default, a rollout takes all precautions.
+    /// Turns off one [`Precaution`], a safeguard of each drain. By default, a rollout takes all
+    /// precautions.
     #[must_use]
     pub fn without(mut self, precaution: Precaution) -> Self {
         self.drain = self.drain.without(precaution);
@@ -216,22 +237,24 @@ impl NodeRollout {
         self
     }
 
-    /// Shortens the drain of a node that does not respond: see [`NodeDrain::with_dead_node_timeout`].
+    /// Sets how long a drain waits for evicted pods on an unresponsive node: see
+    /// [`NodeDrain::with_dead_node_timeout`].
     #[must_use]
     pub fn with_dead_node_timeout(mut self, timeout: Duration) -> Self {
         self.drain = self.drain.with_dead_node_timeout(timeout);
         self
     }
 
-    /// Stops the whole rollout while this gate is closed. Each call adds a gate. Default: none.
+    /// Adds a [`Gate`], a check of your own. The whole rollout waits while the check fails. Each
+    /// call adds a gate. Default: none.
     #[must_use]
     pub fn with_gate(mut self, gate: Gate) -> Self {
         self.drain = self.drain.with_gate(gate);
         self
     }
 
-    /// Does not wait until the workloads of these pods are ready again. Their budgets still apply to
-    /// evictions. Each call adds pods. Default: none.
+    /// Selects pods whose workloads need not be ready again before the next node is drained. Their
+    /// `PodDisruptionBudget`s still apply to evictions. Each call adds pods. Default: none.
     #[must_use]
     pub fn with_exempt_pods(
         mut self,
@@ -257,12 +280,14 @@ impl NodeRollout {
         self
     }
 
-    /// Sets the time after which an update counts as lost. Default: ten minutes.
+    /// Sets the timeout after which a node's update counts as lost, and is requested again.
+    /// Default: ten minutes.
     ///
-    /// A process may die between getting a node and updating it. So another `NodeRollout` returns
-    /// the node again if the first has taken no step for this time, and the node is still outdated
-    /// and has neither restarted nor gone down. Choose more than your update needs to reach its
-    /// reboot. With [`Duration::MAX`], a lost update stops the rollout at its deadline.
+    /// A process may die after getting a node and before updating the node. So a second
+    /// `NodeRollout` returns the node again if the first rollout has taken no step for this time,
+    /// and the node is still outdated and has neither restarted nor gone down. Choose more time
+    /// than your update needs to reach its reboot. With [`Duration::MAX`], a lost update stops the
+    /// rollout at its deadline.
     #[must_use]
     pub fn with_lost_update_timeout(mut self, timeout: Duration) -> Self {
         self.replica.repeat_after = signed(timeout);
@@ -281,8 +306,8 @@ impl NodeRollout {
         self
     }
 
-    /// Never evicts these pods, and does not update their nodes, not even after the drain timeout.
-    /// Each call adds pods. Default: none.
+    /// Selects pods that must never be evicted. A node with such a pod is not updated, not even
+    /// after the drain timeout. Each call adds pods. Default: none.
     ///
     /// [`is_bare`](crate::drain::is_bare) and [`has_empty_dir`](crate::drain::has_empty_dir) select
     /// the pods that `kubectl drain` protects by default.
@@ -295,8 +320,9 @@ impl NodeRollout {
         self
     }
 
-    /// Leaves these pods on their nodes during the update, as those of a `DaemonSet`. Each call
-    /// adds pods. The host's own pod is spared anyway if no other node would take it. Default: none.
+    /// Selects pods that stay on their nodes during the update, like `DaemonSet` pods. Each call
+    /// adds pods. Your program's own pod always stays if no other node would take it. Default:
+    /// none.
     #[must_use]
     pub fn with_spared_pods(
         mut self,
@@ -306,11 +332,12 @@ impl NodeRollout {
         self
     }
 
-    /// Counts a ready node as out of service while `check` fails for it, or takes over ten seconds.
-    /// Default: no check.
+    /// Adds a health check for nodes. A ready node counts as out of service while `check` fails for
+    /// the node, or exceeds the timeout of ten seconds. Default: no check.
     ///
     /// Each step checks all selected nodes that are ready. An updated node is uncordoned first, so
-    /// the check may wait for its pods. If it does not pass by the deadline, the rollout stops.
+    /// the check may wait for the node's pods. If the check does not pass by the deadline, the
+    /// rollout stops.
     #[must_use]
     pub fn with_health_check<F>(
         mut self,
@@ -323,8 +350,9 @@ impl NodeRollout {
         self
     }
 
-    /// Takes steps until a node is drained, and returns its name. Returns `None` when all nodes are
-    /// updated and in service. `report` gets the plan whenever it changes.
+    /// Waits until the next outdated node is drained, and returns the node's name, so that you can
+    /// update the node. Returns `None` when all nodes are updated and in service. `report` gets the
+    /// plan whenever the plan changes.
     ///
     /// # Errors
     ///
@@ -384,9 +412,10 @@ impl NodeRollout {
         self.has_worked && error.is_retryable() && succeeded.elapsed() < RETRY_TIMEOUT
     }
 
-    /// Cordons, evicts and uncordons what is due, and returns. Call this from a loop of your own,
-    /// again at [`Plan::look_again`]. Each call may have a new `NodeRollout`. But dropping one
-    /// cancels its unanswered evictions, and starts the time of [`Self::with_lost_update_timeout`].
+    /// Advances the rollout without waiting: cordons, evicts and uncordons as needed, and returns.
+    /// Call this from your own loop, and again at [`Plan::look_again`]. Each call may use a new
+    /// `NodeRollout`. But dropping a `NodeRollout` cancels its unanswered evictions, and starts the
+    /// [lost-update timeout](Self::with_lost_update_timeout).
     ///
     /// # Errors
     ///
@@ -400,11 +429,12 @@ impl NodeRollout {
         self.pass(&is_outdated, usize::MAX, now).await
     }
 
-    /// Ends the rollout in any state: takes its cordons back, and deletes its record. Stop all
-    /// replicas first, or their next step begins it again.
+    /// Aborts the rollout in any state: uncordons the nodes that the rollout has cordoned, and
+    /// deletes its ConfigMap. Stop all replicas of your program first, or their next step starts
+    /// the rollout again.
     ///
-    /// Returns the nodes whose update has not ended. They may still reboot. If the record cannot be
-    /// read, these are all nodes that the rollout had cordoned.
+    /// Returns the nodes whose update has not ended, and which may still reboot. If the ConfigMap
+    /// cannot be read, returns all nodes that the rollout had cordoned.
     ///
     /// # Errors
     ///
