@@ -21,13 +21,13 @@ pub(crate) struct Accept {
     cluster: ClusterArg,
     /// The reason that the status shows, such as pod-failing, or the id of one problem
     problem: String,
-    /// The time after which the problem counts again, such as 7d
+    /// How long the problem stays accepted, such as 7d
     #[arg(long = "for", value_name = "DURATION", value_parser = duration, required_unless_present = "revoke")]
     time: Option<Duration>,
     /// Your reason, which the status shows beside the problem
     #[arg(long, value_name = "TEXT", required_unless_present = "revoke")]
     why: Option<String>,
-    /// Let the problem count again now
+    /// Revoke the acceptance, so that the problem counts again now
     #[arg(long, conflicts_with_all = ["time", "why"])]
     revoke: bool,
     #[command(flatten)]

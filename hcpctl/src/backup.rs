@@ -50,7 +50,7 @@ pub(crate) enum Command {
     Take {
         #[command(flatten)]
         clusters: Selection,
-        /// Add the objects and keys that a recovery needs
+        /// Also save the cluster's objects and keys from the management cluster, which `hcpctl recover` needs
         #[arg(long, conflicts_with = "access")]
         whole: bool,
         #[command(flatten)]
@@ -70,45 +70,45 @@ pub(crate) enum Command {
         #[command(flatten)]
         store: Store,
     },
-    /// Without a quorum: compare the members of a hosted cluster, and make a backup of one
+    /// Compare the members of a hosted cluster's etcd that has lost its quorum, and back up one member
     Salvage(Save),
-    /// Restore a backup into a temporary etcd on this machine
+    /// Test a backup by restoring it into a temporary etcd on this machine
     Drill {
         #[command(flatten)]
         clusters: Selection,
-        /// The backup [default: the newest]
+        /// The id of the backup [default: the newest]
         #[arg(long, value_name = "ID", conflicts_with = "selector")]
         backup: Option<String>,
-        /// A recorded moment instead: latest, last-good, a revision, or a time such as 2026-01-31T03:00:00Z
+        /// Use this point in time instead of a backup: latest, last-good, a revision, or a time such as 2026-01-31T03:00:00Z
         #[arg(long, value_name = "MOMENT", conflicts_with = "backup")]
         at: Option<Moment>,
-        /// The directory of the program etcd, if etcd is not on PATH; an etcdutl there writes the data
+        /// The directory of the etcd binary, if etcd is not on PATH; an etcdutl in that directory writes the restored data
         #[arg(long, value_name = "DIRECTORY")]
         programs: Option<PathBuf>,
         #[command(flatten)]
         store: Store,
     },
-    /// Make a backup of a snapshot file, or of a copy of member/snap/db
+    /// Import a snapshot file, or a copy of member/snap/db, as a backup
     Import(Import),
-    /// Store every change, until Ctrl-C
+    /// Record every change for point-in-time recovery, until Ctrl-C
     Record(Record),
-    /// Make a backup with the state of a recorded moment
+    /// Build and store a point-in-time backup from an earlier backup and the recorded changes
     Fold(Fold),
-    /// Write the plain snapshot of a backup, for etcdutl
+    /// Write a backup as an unencrypted, uncompressed snapshot file, for etcdutl
     Export(Export),
-    /// Read backups and segments to their ends, and check their digests
+    /// Read backups and recorded changes completely, and verify their checksums
     Verify(Verify),
-    /// Delete one backup, or a flawed entry of the store
+    /// Delete one backup, or a damaged or incomplete entry in the store
     Delete(Delete),
-    /// Delete the backups that the retention does not keep
+    /// Delete the backups that the retention policy does not keep
     Prune(Prune),
-    /// Accept a loss of data, or say which of two etcd clusters with one name is the production
+    /// Accept a data loss, or declare which of two etcd clusters with the same name is production
     Accept(Accept),
     /// List or print the objects in a backup, or print the value of a key
     Get(Get),
     /// Compare the objects in two backups
     Diff(Diff),
-    /// List the recorded writes of objects
+    /// List the recorded writes to objects or keys
     History(History),
 }
 
@@ -116,7 +116,7 @@ pub(crate) enum Command {
 pub(crate) struct Save {
     #[command(flatten)]
     cluster: ClusterArg,
-    /// The member to save, such as etcd-0 [default: only compare]
+    /// The member to back up, such as etcd-0 [default: only compare the members]
     #[arg(long)]
     member: Option<String>,
     #[command(flatten)]

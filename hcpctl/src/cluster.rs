@@ -19,10 +19,10 @@ pub(crate) struct Kube {
     /// The kubeconfig of the management cluster [default: as for kubectl]
     #[arg(long, global = true, value_name = "FILE")]
     pub(crate) kubeconfig: Option<PathBuf>,
-    /// The context in that kubeconfig
+    /// The kubeconfig context to use
     #[arg(long, global = true)]
     pub(crate) context: Option<String>,
-    /// The namespace of the cluster or pool; for backup get and diff, that of the objects
+    /// The namespace of the cluster or pool; for backup get and diff, the namespace of the objects in the backup
     #[arg(long, short, global = true)]
     pub(crate) namespace: Option<String>,
 }
@@ -47,7 +47,7 @@ pub(crate) struct Id {
 
 #[derive(clap::Args)]
 pub(crate) struct Route {
-    /// The route to the members of etcd
+    /// How to connect to the etcd members
     #[arg(long, default_value = "auto")]
     access: Way,
 }

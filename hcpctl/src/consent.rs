@@ -11,10 +11,10 @@ use crate::output::{Output, note};
 
 #[derive(clap::Args)]
 pub(crate) struct Consent {
-    /// Do not ask
+    /// Do not ask for confirmation
     #[arg(long, short)]
     yes: bool,
-    /// Only print the plan
+    /// Only print the plan, and change nothing
     #[arg(long)]
     dry_run: bool,
 }

@@ -8,16 +8,16 @@ use crate::cluster::{Connection, Kube};
 
 #[derive(clap::Args)]
 pub(crate) struct Destination {
-    /// The context of the destination
+    /// The kubeconfig context of the destination management cluster
     #[arg(long, value_name = "CONTEXT", required_unless_present = "to_kubeconfig")]
     to_context: Option<String>,
-    /// The kubeconfig of the destination [default: that of the source]
+    /// The kubeconfig of the destination management cluster [default: the source's kubeconfig]
     #[arg(long, value_name = "FILE")]
     to_kubeconfig: Option<PathBuf>,
-    /// The context of the hub of MCE or ACM, if it is neither source nor destination
+    /// The kubeconfig context of the MCE or ACM hub, if the hub is neither the source nor the destination
     #[arg(long, value_name = "CONTEXT")]
     hub_context: Option<String>,
-    /// The kubeconfig of that hub [default: that of the source]
+    /// The kubeconfig of the MCE or ACM hub [default: the source's kubeconfig]
     #[arg(long, value_name = "FILE")]
     hub_kubeconfig: Option<PathBuf>,
 }

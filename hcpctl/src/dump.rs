@@ -24,7 +24,7 @@ const SHOWN_GAPS: usize = 10;
 pub(crate) struct Collect {
     #[command(flatten)]
     cluster: ClusterArg,
-    /// A new directory [default: dump-NAME-TIME]
+    /// The directory to create for the dump [default: dump-NAME-TIME]
     #[arg(long)]
     directory: Option<PathBuf>,
     /// Also pack the directory into this new file, as .tar.gz
@@ -33,24 +33,24 @@ pub(crate) struct Collect {
     /// Also collect from the hosted cluster, with the kubeconfig that HyperShift has written
     #[arg(long)]
     hosted: bool,
-    /// Also collect from the hosted cluster, and remove its Secrets from logs
+    /// Also collect from the hosted cluster, with this kubeconfig, and remove that cluster's Secrets from logs
     #[arg(long, value_name = "FILE")]
     hosted_kubeconfig: Option<PathBuf>,
-    /// A users' namespace to collect in full; can be repeated
+    /// A workload namespace in the hosted cluster to collect in full; can be repeated
     #[arg(long, value_name = "NAME", requires = "inside")]
     hosted_namespace: Vec<String>,
     #[command(flatten)]
     route: Route,
-    /// Act as this user or service account on the management cluster
+    /// Impersonate this user or service account on the management cluster
     #[arg(long = "as", value_name = "USER", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     as_user: Option<String>,
-    /// A group of that user; can be repeated
+    /// A group of the impersonated user; can be repeated
     #[arg(long, value_name = "GROUP", requires = "as_user")]
     as_group: Vec<String>,
-    /// The total time of the collection [default: 10m]
+    /// The timeout for the whole collection [default: 10m]
     #[arg(long, value_name = "DURATION", value_parser = duration)]
     time_limit: Option<Duration>,
-    /// The size of all files [default: 2147483648]
+    /// The maximum total size of all files, in bytes [default: 2147483648]
     #[arg(long, value_name = "BYTES")]
     size_limit: Option<u64>,
     /// The number of lines from the end of each log [default: 10000]

@@ -15,7 +15,7 @@ use crate::output::note;
 
 #[derive(clap::Args)]
 pub(crate) struct Endpoints {
-    /// Client URLs of one or more members of etcd, with commas; needs no kubeconfig (or `ETCDCTL_ENDPOINTS`)
+    /// Comma-separated client URLs of one or more etcd members; needs no kubeconfig (or `ETCDCTL_ENDPOINTS`)
     #[arg(long, value_name = "URLS", value_delimiter = ',', help_heading = HEADING)]
     #[arg(conflicts_with = "access")]
     #[arg(visible_alias = "etcd-endpoints")]
@@ -27,7 +27,7 @@ pub(crate) struct Endpoints {
 
 #[derive(clap::Args)]
 pub(crate) struct Credentials {
-    /// The CA that has signed the certificates of the members, or these certificates themselves
+    /// The CA certificate that has signed the members' certificates, or the members' certificates themselves
     #[arg(long, value_name = "FILE", help_heading = HEADING)]
     #[arg(visible_alias = "etcd-ca-file")]
     cacert: Option<PathBuf>,
@@ -35,14 +35,14 @@ pub(crate) struct Credentials {
     #[arg(long, value_name = "FILE", requires_all = ["cacert", "key"], help_heading = HEADING)]
     #[arg(visible_alias = "etcd-cert-file")]
     cert: Option<PathBuf>,
-    /// The key of the client certificate
+    /// The client certificate's private key
     #[arg(long, value_name = "FILE", requires = "cert", help_heading = HEADING)]
     #[arg(visible_alias = "etcd-key-file")]
     key: Option<PathBuf>,
-    /// The user of etcd, if clients must log in
+    /// The etcd user, if etcd has authentication enabled
     #[arg(long, value_name = "NAME", requires = "password_file", help_heading = HEADING)]
     user: Option<String>,
-    /// A file whose only line is the password of that user
+    /// A file whose only line is the etcd user's password
     #[arg(long, value_name = "FILE", requires = "user", help_heading = HEADING)]
     password_file: Option<PathBuf>,
 }

@@ -45,17 +45,17 @@ const PATIENCE: Duration = Duration::from_secs(30 * 60);
 
 #[derive(clap::Subcommand)]
 pub(crate) enum Command {
-    /// Show each member, and what a repair would do
+    /// Show each member's health, and what a repair would do
     Status(status::Status),
     /// Restart or replace failed members, until etcd is proved to be healthy
     ///
     /// With --endpoints, run the command on the host of the failed member, and name that member with --member and --data-dir.
     Repair(Box<Repair>),
-    /// Declare that the serving members have the right data, for example after a restore by hand
+    /// Declare that the serving members have the right data, for example after a manual restore
     Accept(accept::Accept),
     /// Clear a NOSPACE alarm, or defragment members that have much free space
     Maintain(maintain::Maintain),
-    /// Watch, back up, record and drill an etcd without HyperShift, until Ctrl-C
+    /// Monitor an etcd without HyperShift, take backups, record changes and run test restores, until Ctrl-C
     Protect(Box<protect::Protect>),
     /// Restore an etcd on hosts or in a StatefulSet from a backup; all later writes are lost
     Restore(Box<restore::Restore>),
@@ -71,7 +71,7 @@ pub(crate) struct Repair {
     endpoints: Endpoints,
     #[command(flatten)]
     host: OnHost,
-    /// The time that a failed member gets before it is replaced
+    /// How long a failed member may take to recover before it is replaced
     #[arg(long, default_value = "30m", value_name = "DURATION", value_parser = duration)]
     replace_after: Duration,
     /// The directory for the snapshot that is taken before a replacement

@@ -40,7 +40,7 @@ pub(crate) struct WrongName(pub(crate) String);
 
 #[derive(clap::Args)]
 pub(crate) struct Strictness {
-    /// Exit with 1 after a warning, too
+    /// Also exit with 1 if there are only warnings
     #[arg(long)]
     strict: bool,
 }

@@ -70,7 +70,7 @@ struct Cli {
     /// The format of the result
     #[arg(long, short, global = true, default_value = "text", help_heading = "Global options")]
     output: Output,
-    /// off, error, warn, info or debug [default: info for serve and metrics proxy, otherwise only the main events]
+    /// The log level: off, error, warn, info or debug [default: info for serve and metrics proxy, otherwise only the main events]
     #[arg(long, global = true, value_name = "LEVEL", help_heading = "Global options")]
     log: Option<LevelFilter>,
     /// The format of the log, progress and errors; json writes one line for each event
@@ -93,7 +93,7 @@ enum Command {
     /// Diagnose, repair or maintain any etcd; protect and restore one without HyperShift
     #[command(subcommand)]
     Etcd(etcd::Command),
-    /// Take, try, verify, import, export, read and delete backups
+    /// Take, test, verify, import, export, read and delete backups
     #[command(subcommand)]
     Backup(backup::Command),
     /// Restore the etcd of a hosted cluster from a backup; all later writes are lost
@@ -107,9 +107,9 @@ enum Command {
     /// Apply a remedy that a restore, a move or a recovery has printed, if it is still safe
     #[command(subcommand)]
     Remedy(remedy::Command),
-    /// Pause a cluster and its pools, and wait for the proof
+    /// Pause a cluster and its node pools, and wait until the operators confirm the pause
     Pause(pause::Pause),
-    /// End a pause
+    /// End the pause of a cluster and its node pools
     Unpause(pause::Unpause),
     /// Collect objects, events and logs for support, without Secrets
     Dump(dump::Collect),
@@ -126,7 +126,7 @@ enum Command {
     /// Apply, check and derive relabel rules; render dashboards
     #[command(subcommand)]
     Metrics(metrics::Command),
-    /// Look after all clusters, and serve the status page and metrics
+    /// Watch all hosted clusters, run the configured backups and repairs, and serve the status page and metrics
     Serve(serve::Serve),
     /// Print a completion script
     Completion {

@@ -18,13 +18,13 @@ use crate::store::Store;
 
 #[derive(clap::Args)]
 pub(crate) struct Get {
-    /// The backup [default: the newest]
+    /// The id of the backup [default: the newest]
     #[arg(long, value_name = "ID")]
     backup: Option<String>,
-    /// A recorded moment instead: latest, last-good, a revision, or a time such as 2026-01-31T03:00:00Z
+    /// Use this point in time instead of a backup: latest, last-good, a revision, or a time such as 2026-01-31T03:00:00Z
     #[arg(long, value_name = "MOMENT", conflicts_with = "backup")]
     at: Option<Moment>,
-    /// Print the form that `kubectl apply` accepts; with only -n, for the whole namespace
+    /// Print objects in the form that `kubectl apply` accepts; with -n and no object, print the whole namespace
     #[arg(long)]
     for_apply: bool,
     /// Print the value of this key as etcd has stored it, for an etcd without Kubernetes
@@ -36,10 +36,10 @@ pub(crate) struct Get {
 
 #[derive(clap::Args)]
 pub(crate) struct Diff {
-    /// The older backup
+    /// The id of the older backup
     #[arg(long, value_name = "ID")]
     from: String,
-    /// The newer backup [default: the newest]
+    /// The id of the newer backup [default: the newest]
     #[arg(long, value_name = "ID")]
     to: Option<String>,
     #[command(flatten)]
@@ -63,11 +63,11 @@ pub(crate) struct History {
 
 #[derive(clap::Args)]
 struct Source {
-    /// The name in the store, such as NAMESPACE/NAME, or a snapshot file
+    /// The cluster's name in the store, such as NAMESPACE/NAME, or a snapshot file
     cluster: String,
     /// RESOURCE or RESOURCE/NAME, such as deployment/web [default: all objects]
     object: Option<String>,
-    /// An encryption key, its Secret, or an encryption configuration; can be repeated
+    /// A file with an encryption-at-rest key, its Secret, or an encryption configuration; can be repeated
     #[arg(long, value_name = "FILE")]
     key_file: Vec<PathBuf>,
     /// Print the values of Secrets
@@ -81,7 +81,7 @@ struct Source {
 
 #[derive(clap::Args)]
 struct Tenant {
-    /// The API server's prefix in etcd, such as /tenant1 [default: those of Kubernetes and OpenShift]
+    /// The API server's key prefix in etcd, such as /tenant1 [default: the standard prefixes of Kubernetes and OpenShift]
     #[arg(long, value_name = "PREFIX", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     etcd_prefix: Option<String>,
 }

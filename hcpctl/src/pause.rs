@@ -45,7 +45,7 @@ pub(crate) struct Unpause {
 struct Shared {
     #[command(flatten)]
     clusters: Selection,
-    /// The owner of the pause; only the same owner ends it
+    /// The name of the pause's owner; only the same owner can end the pause
     #[arg(long, default_value = "hcpctl")]
     owner: PauseOwner,
     #[command(flatten)]

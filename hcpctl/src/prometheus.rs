@@ -15,7 +15,7 @@ pub(crate) struct PrometheusLogin {
     /// The file with the bearer token for Prometheus [default: the token in `HCP_PROMETHEUS_TOKEN`, or none]
     #[arg(long, value_name = "FILE", requires = "prometheus")]
     prometheus_token_file: Option<PathBuf>,
-    /// The CA of Prometheus, in PEM [default: those of the system]
+    /// The CA certificate of Prometheus, in PEM [default: the system's CA certificates]
     #[arg(long, value_name = "FILE", requires = "prometheus")]
     prometheus_ca_file: Option<PathBuf>,
 }

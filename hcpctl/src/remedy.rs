@@ -12,15 +12,15 @@ use crate::progress::during;
 
 #[derive(clap::Subcommand)]
 pub(crate) enum Command {
-    /// Unpause the Machines that a restore holds, as far as their Nodes are ready
+    /// Unpause the Machines that a restore has left paused, if their Nodes are ready
     ReleaseMachines(OfCluster),
-    /// Unpause a Machine that a recovery has left paused, if its kubelet reports
+    /// Unpause a Machine that a recovery has left paused, if its kubelet sends heartbeats
     AdoptMachine(OfObject),
-    /// Delete a paused Machine with its instance, unless its kubelet reports
+    /// Delete a paused Machine and its instance, unless its kubelet sends heartbeats
     ReplaceMachine(OfObject),
-    /// State that a silent node of the management cluster is switched off
+    /// Confirm that an unresponsive node of the management cluster is switched off
     ConfirmNodeOff(OfObject),
-    /// Give a member of etcd a new volume, if a restore waits to fill that volume
+    /// Give an etcd member a new volume, if a restore is waiting to fill that volume
     ReplaceVolume(OfObject),
     /// Renew the certificates of etcd after the loss of etcd-signer, and restart etcd and the API servers
     RenewEtcdCertificates(OfCluster),

@@ -8,16 +8,16 @@ pub(crate) struct Keep {
     /// Keep this many of the newest backups
     #[arg(long = "keep-last", value_name = "NUMBER", default_value_t = Retention::default().last)]
     last: usize,
-    /// Keep one backup for each of this many hours
+    /// Keep this many hourly backups
     #[arg(long = "keep-hourly", value_name = "NUMBER", default_value_t = Retention::default().hourly)]
     hourly: usize,
-    /// Keep one backup for each of this many days
+    /// Keep this many daily backups
     #[arg(long = "keep-daily", value_name = "NUMBER", default_value_t = Retention::default().daily)]
     daily: usize,
-    /// Keep one backup for each of this many weeks
+    /// Keep this many weekly backups
     #[arg(long = "keep-weekly", value_name = "NUMBER", default_value_t = Retention::default().weekly)]
     weekly: usize,
-    /// Keep one backup for each of this many months
+    /// Keep this many monthly backups
     #[arg(long = "keep-monthly", value_name = "NUMBER", default_value_t = Retention::default().monthly)]
     monthly: usize,
 }

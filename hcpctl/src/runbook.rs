@@ -38,13 +38,13 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 pub(crate) struct Restore {
     #[command(flatten)]
     cluster: ClusterArg,
-    /// The backup [default: that of an unfinished run, or the newest]
+    /// The id of the backup [default: the backup of an unfinished run, or the newest]
     #[arg(long, value_name = "ID")]
     backup: Option<String>,
     /// Point-in-time recovery to this recorded moment: latest, last-good, a revision, or a time such as 2026-01-31T03:00:00Z
     #[arg(long, value_name = "MOMENT", conflicts_with = "backup")]
     at: Option<Moment>,
-    /// Replace a restore that can neither finish nor be undone; this has no undo
+    /// Start a new restore in place of a restore that can neither finish nor be undone; the new restore cannot be undone
     #[arg(long, conflicts_with = "undo")]
     anew: bool,
     #[command(flatten)]
@@ -58,10 +58,10 @@ pub(crate) struct Move {
     cluster: ClusterArg,
     #[command(flatten)]
     destination: Destination,
-    /// Go back if the destination has not served this long after the API's stop, such as 10m
+    /// The downtime limit, such as 10m: undo the move if the destination has not served this long after the API was stopped
     #[arg(long, value_name = "DURATION", value_parser = duration, conflicts_with = "undo")]
     max_outage: Option<Duration>,
-    /// State that you point the cluster's names and addresses at the destination yourself
+    /// Confirm that you point the cluster's DNS names and addresses at the destination yourself
     #[arg(long)]
     addresses_by_hand: bool,
     /// Do not restart the OVN pods of the hosted cluster
@@ -73,16 +73,16 @@ pub(crate) struct Move {
     /// The public age key for --bundle
     #[arg(long, value_name = "KEY", requires = "bundle")]
     bundle_recipient: Option<String>,
-    /// Undo without the destination's data; its writes are lost
+    /// Undo the move without copying the destination's data back; all writes on the destination are lost
     #[arg(long, requires = "undo")]
     give_up_destination: bool,
-    /// Go on although the source has new writes; they are lost
+    /// Continue the move although the source has new writes; those writes are lost
     #[arg(long)]
     give_up_source: bool,
-    /// Go on with a move whose undo cannot finish
+    /// Abandon an undo that cannot finish, and continue the move
     #[arg(long, conflicts_with = "undo")]
     abandon_undo: bool,
-    /// Go on when a pool has this many ready nodes; can be repeated
+    /// Continue once this node pool has this many ready nodes; can be repeated
     #[arg(long, value_name = "POOL=NUMBER", value_parser = pool_size)]
     expect_nodes: Vec<(String, u32)>,
     #[command(flatten)]
@@ -107,17 +107,17 @@ struct Shared {
     /// Undo an unfinished run
     #[arg(long)]
     undo: bool,
-    /// Do this only once for this key, however often the command runs; for example, the UID of a Job
+    /// An idempotency key, such as the UID of a Job: the run happens only once for this key, however often you repeat the command
     #[arg(long, value_name = "KEY")]
     once: Option<String>,
-    /// The method of snapshot transfer to the members
+    /// How the snapshot is transferred to the etcd members
     #[arg(long, default_value = "auto")]
     delivery: Way,
-    /// The CA of the store in PEM, for members that download from it
+    /// The backup store's CA certificate in PEM, for members that download the backup from the store
     #[arg(long, value_name = "FILE")]
     #[arg(visible_alias = "store-ca-file")]
     ca_file: Option<PathBuf>,
-    /// Leave out the trial pod, the pods that shorten the outage of a restore, and the trial cluster of a move
+    /// Skip the trial pod, the pods that shorten a restore's downtime, and a move's trial cluster
     #[arg(long)]
     skip_trial: bool,
     /// Give the API servers about 70 seconds to stop, so that an audit webhook gets all events

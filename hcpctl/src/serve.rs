@@ -15,7 +15,7 @@ use crate::service::{self, Service};
 
 #[derive(clap::Args)]
 pub(crate) struct Serve {
-    /// The configuration [default: watch all clusters, and change nothing]
+    /// The configuration file [default: watch all clusters, and change nothing]
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
     /// The address of the status page and the metrics [default: `listen` of the configuration, or 127.0.0.1:8080]
@@ -27,7 +27,7 @@ pub(crate) struct Serve {
     /// Show a dump or a must-gather, as `status -f` does, and connect to nothing
     #[arg(long, short = 'f', value_name = "PATH")]
     file: Vec<PathBuf>,
-    /// The time at which the files were collected: now, or such as 2027-01-01T09:00:00Z [default: that of the dump]
+    /// The time at which the files were collected: now, or a time such as 2027-01-01T09:00:00Z [default: the time of the dump]
     #[arg(long, value_name = "TIME", requires = "file", value_parser = crate::time::time)]
     at: Option<Timestamp>,
 }

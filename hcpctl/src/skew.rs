@@ -14,7 +14,7 @@ use crate::output::Output;
 
 #[derive(clap::Args)]
 pub(crate) struct Skew {
-    /// Also check that the API servers may get this version next, such as 1.32
+    /// Also check that the API servers can be upgraded to this version next, such as 1.32
     #[arg(long, value_name = "VERSION")]
     to: Option<String>,
     /// Read the output of kubectl version, get nodes, get pods -o json or cluster-info dump from a file, a directory or -; can be repeated

@@ -23,7 +23,7 @@ pub(crate) struct Status {
     /// Judge a dump or a must-gather, at the time when it was taken: a folder, an archive, a YAML file, or - for standard input
     #[arg(long, short = 'f', value_name = "PATH", conflicts_with_all = ["selector", "no_etcd", "usage", "address"])]
     file: Vec<PathBuf>,
-    /// The time at which the files were collected: now, or such as 2027-01-01T09:00:00Z [default: that of the dump]
+    /// The time at which the files were collected: now, or a time such as 2027-01-01T09:00:00Z [default: the time of the dump]
     #[arg(long, value_name = "TIME", requires = "file", value_parser = crate::time::time)]
     at: Option<Timestamp>,
     /// List each check that was left out, and why
@@ -41,7 +41,7 @@ pub(crate) struct Status {
     /// Also show the kinds and namespaces that fill etcd; reads all its values from a follower
     #[arg(long, requires = "cluster", conflicts_with = "no_etcd")]
     usage: bool,
-    /// Also try the published address of the API from here: DNS, the connection and TLS
+    /// Also test the API's published address from this machine: DNS, the connection and TLS
     #[arg(long, requires = "cluster")]
     address: bool,
     #[command(flatten)]

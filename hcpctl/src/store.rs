@@ -15,23 +15,23 @@ use crate::progress::during;
 #[derive(clap::Args)]
 #[command(next_help_heading = STORE_HEADING)]
 pub(crate) struct Store {
-    /// Take the store's settings from this configuration of `serve`; the flags below win (or `HCP_CONFIG`)
+    /// Read the backup store's settings from this configuration file of `serve`; the flags below override the file (or `HCP_CONFIG`)
     #[arg(long = "config", id = "config", value_name = "FILE")]
     file: Option<PathBuf>,
-    /// A directory, `s3://BUCKET[/FOLDER]`, `gs://…` or `azure://ACCOUNT/CONTAINER[/FOLDER]` (or `HCP_STORE`)
+    /// The backup store: a directory, `s3://BUCKET[/FOLDER]`, `gs://…` or `azure://ACCOUNT/CONTAINER[/FOLDER]` (or `HCP_STORE`)
     #[arg(long = "store")]
     url: Option<String>,
     /// The region of an S3 bucket (or `HCP_STORE_REGION`)
     #[arg(long)]
     region: Option<String>,
-    /// The server of the store, such as Ceph (or `HCP_STORE_ENDPOINT`)
+    /// The endpoint URL of the object store, such as a Ceph server (or `HCP_STORE_ENDPOINT`)
     #[arg(long, value_name = "URL")]
     #[arg(visible_alias = "store-endpoint")]
     endpoint: Option<String>,
-    /// The KMS key with which S3 encrypts
+    /// The KMS key for server-side encryption in S3
     #[arg(long, value_name = "ID")]
     kms_key: Option<String>,
-    /// Compress new snapshots
+    /// Compress new snapshots with zstd
     #[arg(long)]
     compression: bool,
     /// Encrypt to the public age keys in this file
@@ -40,19 +40,19 @@ pub(crate) struct Store {
     /// Decrypt with the private age keys in this file
     #[arg(long, value_name = "FILE")]
     identity_file: Option<PathBuf>,
-    /// Encrypt only the objects of whole backups
+    /// Leave etcd snapshots unencrypted, and encrypt only the objects and keys in whole backups
     #[arg(long)]
     plain_snapshots: bool,
-    /// Forbid plain writes to this store from now on
+    /// Forbid unencrypted backups in this store from now on
     #[arg(long)]
     require_encryption: bool,
     /// Sign new backups with this private minisign key
     #[arg(long, value_name = "FILE")]
     signing_key_file: Option<PathBuf>,
-    /// Refuse backups that none of these public minisign keys has signed
+    /// Refuse backups that are not signed by one of the public minisign keys in this file
     #[arg(long, value_name = "FILE")]
     trusted_keys_file: Option<PathBuf>,
-    /// A Kubernetes encryption key that you have saved elsewhere
+    /// The name of a Kubernetes encryption-at-rest key that you have saved elsewhere, so that backups that need the key count as complete
     #[arg(long, value_name = "NAME")]
     saved_key: Vec<String>,
     /// The temporary directory for snapshots

@@ -30,7 +30,7 @@ pub(crate) const CONTINUE: &str =
 
 #[derive(clap::Subcommand)]
 pub(crate) enum Command {
-    /// Check whether clusters may get a release in one step, and print the steps
+    /// Check whether clusters can be upgraded to a release directly, and print the steps
     Check {
         #[command(flatten)]
         source: Source,
@@ -52,7 +52,7 @@ pub(crate) enum Command {
     },
     /// Upgrade clusters and their node pools, or resume an upgrade
     Run(Box<Run>),
-    /// Show how far the upgrades are
+    /// Show the progress of upgrades
     Status(Source),
 }
 
@@ -72,7 +72,7 @@ pub(crate) struct Run {
     clusters: Clusters,
     #[command(flatten)]
     pools: Pools,
-    /// Take whole backups instead of snapshots; needs --recipients-file
+    /// Take whole backups, with the cluster's objects and keys, instead of only etcd snapshots; needs --recipients-file
     #[arg(long, conflicts_with = "pool")]
     whole: bool,
     #[command(flatten)]

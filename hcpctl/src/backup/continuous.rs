@@ -31,10 +31,10 @@ pub(crate) struct Record {
     /// Serve /metrics, /readyz and /livez at this address, such as 127.0.0.1:8080
     #[arg(long, value_name = "ADDRESS", value_parser = crate::address::address)]
     listen: Option<SocketAddr>,
-    /// The time between two segments
+    /// The interval at which recorded changes are written to the store
     #[arg(long, value_name = "DURATION", value_parser = duration, default_value = "5s")]
     period: Duration,
-    /// The time for which each moment stays
+    /// The point-in-time recovery window: how long recorded changes are kept
     #[arg(long, value_name = "DURATION", value_parser = duration, default_value = "24h")]
     keep: Duration,
     #[command(flatten)]
@@ -49,7 +49,7 @@ pub(crate) struct Record {
 pub(crate) struct Fold {
     /// The cluster's name in the store, such as NAMESPACE/NAME
     cluster: String,
-    /// latest, last-good, a revision, or a time such as 2026-01-31T03:00:00Z
+    /// The point in time: latest, last-good, a revision, or a time such as 2026-01-31T03:00:00Z
     #[arg(long, value_name = "MOMENT")]
     at: Moment,
     #[command(flatten)]

@@ -29,7 +29,7 @@ pub(crate) struct Prune {
 pub(crate) struct Accept {
     /// The cluster's name in the store, such as NAMESPACE/NAME
     cluster: String,
-    /// Instead of accepting a loss, declare that the etcd of this backup is the production, and no copy
+    /// Instead of accepting a data loss, declare that the backup with this id is from the production etcd, and not from a copy
     #[arg(long, value_name = "ID")]
     backup: Option<String>,
     #[command(flatten)]

@@ -25,12 +25,12 @@ const STANDARD: &str = "-";
 pub(crate) struct Import {
     /// The hosted cluster: NAMESPACE/NAME, or NAME with -n
     cluster: String,
-    /// The file, or - for standard input; it may be packed with gzip, tar, zip or zstd
+    /// The snapshot file, or - for standard input; the file may be packed with gzip, tar, zip or zstd
     file: PathBuf,
-    /// When the data were current, such as 2026-01-31T03:00:00Z
+    /// The time at which the snapshot was taken, such as 2026-01-31T03:00:00Z
     #[arg(long, value_parser = crate::time::time)]
     time: Option<Timestamp>,
-    /// The largest size after unpacking
+    /// The maximum size of the unpacked file, in bytes
     #[arg(long, value_name = "BYTES", default_value_t = ImportOptions::default().size_limit)]
     size_limit: u64,
     #[command(flatten)]
@@ -41,12 +41,12 @@ pub(crate) struct Import {
 pub(crate) struct Export {
     /// The cluster's name in the store, such as NAMESPACE/NAME, or a snapshot file
     cluster: String,
-    /// A new file, or - for standard output
+    /// The snapshot file to create, or - for standard output
     file: PathBuf,
-    /// The backup [default: the newest]
+    /// The id of the backup [default: the newest]
     #[arg(long, value_name = "ID")]
     backup: Option<String>,
-    /// A recorded moment instead: latest, last-good, a revision, or a time such as 2026-01-31T03:00:00Z
+    /// Use this point in time instead of a backup: latest, last-good, a revision, or a time such as 2026-01-31T03:00:00Z
     #[arg(long, value_name = "MOMENT", conflicts_with = "backup")]
     at: Option<Moment>,
     /// Write a presigned URL for restoreSnapshotURL in place of the snapshot; the URL expires after this time, such as 2h

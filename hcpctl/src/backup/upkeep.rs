@@ -24,7 +24,7 @@ use crate::store::{Store, find, list_command};
 pub(crate) struct Verify {
     #[command(flatten)]
     clusters: Selection,
-    /// Only this backup [default: all]
+    /// Verify only the backup with this id [default: all]
     #[arg(long, value_name = "ID", conflicts_with = "selector")]
     backup: Option<String>,
     #[command(flatten)]
@@ -35,10 +35,10 @@ pub(crate) struct Verify {
 pub(crate) struct Delete {
     /// The cluster's name in the store, such as NAMESPACE/NAME
     cluster: String,
-    /// The backup, or the manifest that a warning of `backup list` names
+    /// The id of the backup, or the manifest that a warning of `backup list` names
     #[arg(long, value_name = "ID")]
     backup: String,
-    /// Delete a flawed entry although its snapshot may be intact
+    /// Delete a damaged or incomplete entry even if its snapshot may be intact
     #[arg(long)]
     even_if_intact: bool,
     #[command(flatten)]

@@ -26,27 +26,27 @@ const REPEAT: Duration = Duration::from_secs(30);
 #[derive(clap::Args)]
 #[command(mut_arg("endpoints", |flag| flag.conflicts_with("statefulset")))]
 pub(crate) struct Protect {
-    /// The name in the store and in metrics
+    /// The name for this etcd in the backup store and in metrics
     name: String,
     /// Serve /metrics, /readyz and /livez at this address, such as 127.0.0.1:8080
     #[arg(long, value_name = "ADDRESS", value_parser = crate::address::address)]
     listen: Option<SocketAddr>,
-    /// The time between two backups; at least 1m
+    /// The interval between backups; at least 1m
     #[arg(long, value_name = "DURATION", value_parser = schedule, default_value = "1h")]
     every: Schedule,
-    /// The time between two segments of changes
+    /// The interval at which recorded changes are written to the store
     #[arg(long, value_name = "DURATION", value_parser = duration, default_value = "5s")]
     period: Duration,
-    /// The time for which each recorded moment stays
+    /// The point-in-time recovery window: how long recorded changes are kept
     #[arg(long, value_name = "DURATION", value_parser = duration, default_value = "24h")]
     keep: Duration,
-    /// The time between two drills
+    /// The interval between drills (test restores)
     #[arg(long, value_name = "DURATION", value_parser = schedule, default_value = "24h")]
     drill_every: Schedule,
-    /// Run no drills, which need etcd and the private key
+    /// Run no drills (test restores); drills need the etcd binary, and the private key of an encrypted store
     #[arg(long, conflicts_with_all = ["drill_every", "programs"])]
     no_drills: bool,
-    /// The directory of the program etcd, if etcd is not on PATH; an etcdutl there writes the data
+    /// The directory of the etcd binary for drills, if etcd is not on PATH; an etcdutl in that directory writes the restored data
     #[arg(long, value_name = "DIRECTORY")]
     programs: Option<PathBuf>,
     #[command(flatten)]

@@ -18,20 +18,20 @@ use crate::output::{Output, note};
 /// The member on this host.
 #[derive(clap::Args)]
 pub(super) struct OnHost {
-    /// Replace the stopped member of this host, which has this name (etcd --name)
+    /// The name of the stopped member on this host that is replaced (etcd --name)
     #[arg(long, value_name = "NAME", requires = "data_dir", help_heading = HOSTS_HEADING)]
     #[arg(conflicts_with_all = ["cluster", "statefulset", "replace_after", "access"])]
     pub(super) member: Option<MemberName>,
-    /// The data directory of that member
+    /// The member's data directory (etcd --data-dir)
     #[arg(long, value_name = "DIRECTORY", requires = "member", help_heading = HOSTS_HEADING)]
     data_dir: Option<PathBuf>,
-    /// The directory of its write-ahead log, if etcd has --wal-dir
+    /// The member's write-ahead log directory, if etcd runs with --wal-dir
     #[arg(long, value_name = "DIRECTORY", requires = "member", help_heading = HOSTS_HEADING)]
     wal_dir: Option<PathBuf>,
-    /// Its peer URL on a new host [default: the peer URL in the member list]
+    /// The member's peer URL, if the member moves to a new host [default: the peer URL in the member list]
     #[arg(long, value_name = "URL", requires = "member", help_heading = HOSTS_HEADING)]
     peer_url: Option<EtcdUrl>,
-    /// Set the old data aside even if they may hold writes that the serving members lack
+    /// Replace the member even if its old data may hold writes that the serving members lack; the old data are kept
     #[arg(long, requires = "member", help_heading = HOSTS_HEADING)]
     accept_cluster: bool,
 }

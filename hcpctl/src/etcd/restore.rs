@@ -28,34 +28,34 @@ use crate::store::{Store, with_programs};
 #[command(group = clap::ArgGroup::new("members").args(["member", "statefulset"]).required(true))]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(crate) struct Restore {
-    /// The name in the store, or a snapshot file
+    /// The etcd's name in the backup store, or a snapshot file
     #[arg(required_unless_present = "cancel", default_value = "", hide_default_value = true)]
     name: String,
-    /// The backup [default: the newest data, also recorded ones]
+    /// The id of the backup [default: the newest data, including recorded changes]
     #[arg(long, value_name = "ID")]
     backup: Option<String>,
-    /// A recorded moment: latest, last-good, a revision, or a time such as 2026-01-31T03:00:00Z
+    /// Point-in-time recovery to this recorded moment: latest, last-good, a revision, or a time such as 2026-01-31T03:00:00Z
     #[arg(long, value_name = "MOMENT", conflicts_with = "backup")]
     at: Option<Moment>,
-    /// Begin a new restore, although another one is unfinished or has just ended
+    /// Start a new restore, although another restore is unfinished or has just ended
     #[arg(long)]
     anew: bool,
     /// Restore a copy beside the original, as for a rehearsal; the store stays unchanged
     #[arg(long, conflicts_with_all = ["save_survivor", "cancel"])]
     copy: bool,
-    /// Only make a backup of a member whose data are newer
+    /// Do not restore; only back up the surviving member, which has newer data than the store
     #[arg(long, conflicts_with_all = ["ignore_survivor", "cancel"])]
     save_survivor: bool,
-    /// Go on although a member has newer data
+    /// Restore although a member has newer data than the store; the restored cluster lacks those writes
     #[arg(long)]
     ignore_survivor: bool,
-    /// For a StatefulSet: end an unfinished restore that has changed no data, or whose set is deleted
+    /// For a StatefulSet: cancel an unfinished restore that has changed no data, or whose StatefulSet is deleted
     #[arg(long, conflicts_with_all = ["member", "anew"])]
     cancel: bool,
     /// For a StatefulSet: an image with a shell, for the helper pods
     #[arg(long, value_name = "IMAGE", default_value = SetRestore::HELPER_IMAGE, conflicts_with = "member")]
     helper_image: String,
-    /// For a StatefulSet: mount no volume while its member runs; etcd is down for longer
+    /// For a StatefulSet: stop the members before the helper pods mount their volumes; the downtime is longer
     #[arg(long, conflicts_with_all = ["member", "cancel"])]
     stop_first: bool,
     #[command(flatten)]
@@ -63,25 +63,25 @@ pub(crate) struct Restore {
     /// The name of this host's member, as for etcd --name
     #[arg(long, value_name = "NAME", requires = "data_dir", conflicts_with_all = ["tls_secret", "cacert", "user"], help_heading = HOSTS)]
     member: Option<MemberName>,
-    /// The data directory of that member
+    /// The member's data directory (etcd --data-dir)
     #[arg(long, value_name = "DIRECTORY", conflicts_with = "statefulset", help_heading = HOSTS)]
     data_dir: Option<PathBuf>,
-    /// The directory of its write-ahead log, if etcd has --wal-dir
+    /// The member's write-ahead log directory, if etcd runs with --wal-dir
     #[arg(long, value_name = "DIRECTORY", conflicts_with = "statefulset", help_heading = HOSTS)]
     wal_dir: Option<PathBuf>,
-    /// Restore a minority of the old members, because the other members can never start again
+    /// Allow restoring only a minority of the old members; use this only if the other members can never start again
     #[arg(long, conflicts_with = "statefulset", help_heading = HOSTS)]
     others_are_gone: bool,
-    /// All members as NAME=PEER-URL, with commas [default: those in the backup; for a copy, this member at localhost]
+    /// All members as comma-separated NAME=PEER-URL [default: the members in the backup; for a copy, this member at localhost]
     #[arg(long, value_name = "MEMBERS", value_delimiter = ',', value_parser = peer, conflicts_with = "statefulset", help_heading = HOSTS)]
     initial_cluster: Vec<(MemberName, EtcdUrl)>,
-    /// The user of the etcd process, or UID:GID [default: the owner of the old data]
+    /// The owner of the restored files: the user that runs etcd, or UID:GID [default: the owner of the old data]
     #[arg(long, value_name = "USER", value_parser = owner, conflicts_with = "statefulset", help_heading = HOSTS)]
     owner: Option<(u32, u32)>,
-    /// The run that the first host has printed, if the hosts share no store that they can write
+    /// The run id that the restore on the first host has printed; needed only if the hosts share no writable store
     #[arg(long, value_name = "ID", conflicts_with = "statefulset", help_heading = HOSTS)]
     run: Option<String>,
-    /// Let the etcdutl in this directory write the data; only an etcd newer than 3.7 needs etcdutl
+    /// The directory of an etcdutl that writes the restored data; only an etcd newer than 3.7 needs etcdutl
     #[arg(long, value_name = "DIRECTORY", conflicts_with = "statefulset", help_heading = HOSTS)]
     programs: Option<PathBuf>,
     #[command(flatten)]

@@ -16,7 +16,7 @@ use crate::invocation::ETCD_HEADING as HEADING;
 pub(crate) struct Place {
     #[command(flatten)]
     pub(crate) route: Route,
-    /// A StatefulSet of etcd instead of a hosted cluster: NAMESPACE/NAME, or NAME with -n
+    /// Use the etcd in this StatefulSet instead of a hosted cluster: NAMESPACE/NAME, or NAME with -n
     #[arg(long, value_name = "NAME", help_heading = HEADING)]
     statefulset: Option<String>,
     /// The StatefulSet's etcd container [default: the only one, or etcd]
@@ -25,17 +25,17 @@ pub(crate) struct Place {
     /// The Secret with a client certificate and key, instead of --cert and --key
     #[arg(long, value_name = "NAME", conflicts_with = "cacert", help_heading = HEADING)]
     tls_secret: Option<String>,
-    /// The Secret or ConfigMap with the CA [default: that of --tls-secret]
+    /// The Secret or ConfigMap with the CA certificate [default: the Secret of --tls-secret]
     #[arg(long, value_name = "NAME", requires = "tls_secret", help_heading = HEADING)]
     #[arg(visible_alias = "tls-ca-secret")]
     tls_ca: Option<String>,
-    /// The name of the CA in that Secret or ConfigMap [default: ca.crt]
+    /// The data key of the CA certificate in the Secret or ConfigMap of --tls-ca [default: ca.crt]
     #[arg(long, value_name = "KEY", requires = "tls_secret", conflicts_with = "cacert", help_heading = HEADING)]
     tls_ca_name: Option<String>,
-    /// The name of the client certificate in --tls-secret [default: tls.crt, or that of the only pair]
+    /// The data key of the client certificate in --tls-secret [default: tls.crt, or the certificate of the only key pair]
     #[arg(long, value_name = "KEY", requires = "tls_secret", conflicts_with = "cacert", help_heading = HEADING)]
     tls_cert_name: Option<String>,
-    /// The name of its private key in --tls-secret [default: NAME.key for NAME.crt]
+    /// The data key of the client's private key in --tls-secret [default: NAME.key for NAME.crt]
     #[arg(long, value_name = "KEY", requires = "tls_secret", conflicts_with = "cacert", help_heading = HEADING)]
     tls_key_name: Option<String>,
     #[command(flatten)]

@@ -27,34 +27,34 @@ pub(crate) struct Recover {
     /// The hosted cluster: NAMESPACE/NAME, or NAME with -n
     #[arg(required_unless_present = "all")]
     cluster: Option<String>,
-    /// All clusters of the store, or of -n, each with its newest data; with --dry-run, check that they could be recovered
+    /// Recover all clusters in the store, or in the namespace of -n, each from its newest data; with --dry-run, only check that they could be recovered
     #[arg(long, conflicts_with_all = OF_ONE)]
     all: bool,
     /// With --all, leave this cluster out; can be repeated
     #[arg(long, value_name = "CLUSTER", conflicts_with = "cluster")]
     except: Vec<String>,
-    /// With --all, the lost management cluster, if the store has clusters of several; the plan lists them
+    /// With --all, the id of the lost management cluster, if the store has backups from several; the plan lists the ids
     #[arg(long, value_name = "ID", conflicts_with = "cluster")]
     site: Option<String>,
-    /// With --all, the number of clusters that are checked or started at a time
+    /// With --all, how many clusters are checked or started at the same time
     #[arg(long, value_name = "NUMBER", default_value = "3", conflicts_with = "cluster")]
     parallel: std::num::NonZeroU8,
-    /// State that the old control plane cannot start again; nothing can check this
+    /// Confirm that the old control plane can never start again; hcpctl cannot check this
     #[arg(long, required_unless_present = "dry_run")]
     source_is_off: bool,
-    /// Go on without nodes that do not report; their machines stay paused
+    /// Continue without the nodes that send no heartbeat; their Machines stay paused
     #[arg(long)]
     leave_silent_nodes: bool,
-    /// The backup [default: that of an unfinished run, or the newest whole one]
+    /// The id of the backup [default: the backup of an unfinished run, or the newest whole backup]
     #[arg(long, value_name = "ID")]
     backup: Option<String>,
     /// Point-in-time recovery to this recorded moment: latest, last-good, a revision, or a time such as 2026-01-31T03:00:00Z
     #[arg(long, value_name = "MOMENT", conflicts_with = "backup")]
     at: Option<Moment>,
-    /// An encryption key that is newer than the saved objects, or its Secret; can be repeated
+    /// A file with an encryption-at-rest key, or its Secret, if the key is newer than the saved objects; can be repeated
     #[arg(long, value_name = "FILE")]
     key_file: Vec<PathBuf>,
-    /// The release of the control plane, if it was upgraded after its objects were saved
+    /// The control plane's release image, if the cluster was upgraded after its objects were saved
     #[arg(long, value_name = "IMAGE")]
     release: Option<String>,
     #[command(flatten)]

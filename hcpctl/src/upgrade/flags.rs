@@ -42,7 +42,7 @@ pub(crate) struct Pools {
 #[derive(clap::Args)]
 #[command(next_help_heading = "Release")]
 pub(crate) struct Goal {
-    /// The release to reach: 4.18, 4.18.9 or 4.18.9=IMAGE
+    /// The target release: 4.18, 4.18.9 or 4.18.9=IMAGE
     #[arg(long, value_name = "TARGET")]
     to: Target,
     /// The URL of an update service, FILE or ARCHITECTURE=FILE; files can be repeated [default: spec.updateService or Red Hat's service, unless --to has an image]
@@ -51,10 +51,10 @@ pub(crate) struct Goal {
     /// The channels to ask the update service for
     #[arg(long, default_value = "stable", value_parser = ["stable", "eus", "fast", "candidate"])]
     channel: String,
-    /// A release on the way; can be repeated
+    /// An intermediate release to upgrade through; can be repeated
     #[arg(long, value_name = "VERSION=IMAGE", value_parser = release)]
     via: Vec<Release>,
-    /// Turn the refusals of a rule into warnings; can be repeated
+    /// Turn the refusals of the rule with this id into warnings; can be repeated
     #[arg(long, value_name = "RULE")]
     accept: Vec<String>,
     /// Accept a published risk; can be repeated
@@ -68,22 +68,22 @@ pub(crate) struct Pace {
     /// A file with waves, their selectors and their maintenance windows
     #[arg(long, value_name = "FILE", conflicts_with_all = ["canary", "soak", "concurrency"])]
     waves: Option<PathBuf>,
-    /// A cluster that goes first; can be repeated
+    /// A cluster that is upgraded before the others; can be repeated
     #[arg(long, value_name = "CLUSTER")]
     canary: Vec<String>,
-    /// The time between the canaries and the other clusters, such as 2h
+    /// How long to wait after the canaries before upgrading the other clusters, such as 2h
     #[arg(long, value_name = "DURATION", value_parser = duration, requires = "canary")]
     soak: Option<Duration>,
-    /// The number of other clusters that change at one time
+    /// How many clusters, other than canaries, are upgraded at the same time
     #[arg(long, value_name = "N", default_value = "1")]
     concurrency: NonZeroUsize,
-    /// The time for the operator to accept a release, and for a block or an outage to end [default: 10m]
+    /// The timeout for the operator to accept a release, and for a block or an outage to end [default: 10m]
     #[arg(long, value_name = "DURATION", value_parser = duration)]
     patience: Option<Duration>,
-    /// The time for the rollout of a control plane [default: 1h]
+    /// The timeout for a control plane's rollout [default: 1h]
     #[arg(long, value_name = "DURATION", value_parser = duration)]
     control_plane_deadline: Option<Duration>,
-    /// The time for the rollout of a node pool, or inside a hosted cluster [default: 3h]
+    /// The timeout for a node pool's rollout, or for the rollout inside a hosted cluster [default: 3h]
     #[arg(long, value_name = "DURATION", value_parser = duration)]
     data_plane_deadline: Option<Duration>,
 }
@@ -92,10 +92,10 @@ pub(crate) struct Pace {
 #[command(next_help_heading = "Alerts")]
 #[command(group = clap::ArgGroup::new("prometheus").args(["alerts_from", "alertmanager"]))]
 pub(crate) struct AlertGate {
-    /// Begin no step while an alert of this Prometheus fires, or it does not answer
+    /// Begin no step while this Prometheus has a firing alert, or does not answer
     #[arg(long = "prometheus", value_name = "URL")]
     alerts_from: Option<String>,
-    /// The same for an Alertmanager; silenced alerts do not count
+    /// Begin no step while this Alertmanager has a firing alert, or does not answer; silenced alerts do not count
     #[arg(long, value_name = "URL")]
     alertmanager: Option<String>,
     /// Count only alerts with this label, such as severity=critical; can be repeated
