@@ -18,7 +18,8 @@ pub enum Verdict {
 }
 
 impl Diagnosis {
-    /// Judges the cluster. [Coming outages](Self::warnings) and slow disks do not count.
+    /// Judges the cluster. [Space and certificate warnings](Self::warnings) and slow disks do not
+    /// count.
     #[must_use]
     pub fn verdict(&self) -> Verdict {
         let refuses_writes = self

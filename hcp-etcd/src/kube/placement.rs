@@ -47,7 +47,7 @@ pub enum NodeState {
 /// The hard constraints of a pod template.
 #[derive(Clone, Debug, Default)]
 pub struct Demands {
-    /// The node of a template that bypasses the scheduler.
+    /// The template's `nodeName`, which bypasses the scheduler.
     pub node: Option<String>,
     pub labels: BTreeMap<String, String>,
     pub affinity: Option<NodeSelector>,

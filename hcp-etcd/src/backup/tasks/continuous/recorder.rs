@@ -41,11 +41,13 @@ pub(in crate::backup) const PERIODS: u32 = 12;
 /// The time in which a recorder that is stopped must store its last segment.
 const STOP_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Stores every change of a cluster in segments, so that it can go back to any [`Moment`](crate::backup::Moment).
+/// Stores every change of a cluster in segments, so that it can go back to any
+/// [`Moment`](crate::backup::Moment).
 ///
-/// It builds on the backups in the store. It takes one itself only if there is none of this history, or after a gap. So
-/// run [`Backups`](crate::backup::Backups) beside it, which also deletes old backups. Two recorders do no harm.
-/// Times are those of the client's [clock](Client::with_clock).
+/// It builds on the backups in the store. It takes one itself only if there is none of this
+/// history, or after a gap. So run [`Backups`](crate::backup::Backups) beside it, which also
+/// deletes old backups. Two recorders do no harm. Times are those of the client's
+/// [clock](Client::with_clock).
 ///
 /// ```no_run
 /// use hcp_etcd::backup::{BackupStore, Moment, Recorder};
@@ -116,7 +118,8 @@ struct Memory {
 }
 
 impl Recorder {
-    /// Creates a recorder that stores a segment every five seconds, and keeps a day. `cluster` is the name in the store.
+    /// Creates a recorder that stores a segment every five seconds, and keeps a day. `cluster` is
+    /// the name in the store.
     #[must_use]
     pub fn new(store: BackupStore, cluster: impl Into<String>, client: Client) -> Self {
         let label = client.topology().name().to_owned();
@@ -147,31 +150,33 @@ impl Recorder {
         }
     }
 
-    /// Sets the time between two segments, which is at least 100 ms. A disaster loses this, and the time of one upload.
-    /// Default: 5 s.
+    /// Sets the time between two segments, which is at least 100 ms. A disaster loses this, and the
+    /// time of one upload. Default: 5 s.
     #[must_use]
     pub fn with_period(mut self, period: Duration) -> Self {
         self.period = usable_period(period);
         self
     }
 
-    /// Sets the time between two hashes of the members, which prove a fold. The default is ten minutes, because a member
-    /// reads all its data for one.
+    /// Sets the time between two hashes of the members, which prove a fold. The default is ten
+    /// minutes, because a member reads all its data for one.
     #[must_use]
     pub const fn with_hash_period(mut self, period: Duration) -> Self {
         self.hash_period = period;
         self
     }
 
-    /// Sets the time for which each moment stays. It also needs a backup from before it. Default: one day.
+    /// Sets the point-in-time recovery window. Restoring to a moment also needs a backup from
+    /// before that moment. Default: 24 hours.
     #[must_use]
     pub const fn keeping(mut self, time: Duration) -> Self {
         self.keep = time;
         self
     }
 
-    /// Takes a backup whenever the newest one is older than the [time to keep](Self::keeping). Without
-    /// [`Backups`](crate::backup::Backups) beside the recorder, no segment would ever expire. Default: off.
+    /// Takes a backup whenever the newest one is older than the [time to keep](Self::keeping).
+    /// Without [`Backups`](crate::backup::Backups) beside the recorder, no segment would ever
+    /// expire. Default: off.
     #[must_use]
     pub const fn with_renewed_base(mut self) -> Self {
         self.renews_base = true;
@@ -196,7 +201,8 @@ impl Recorder {
         self
     }
 
-    /// Keeps the metric of this cluster's recovery point up to date. By default, there are no metrics.
+    /// Keeps the metric of this cluster's recovery point up to date. By default, there are no
+    /// metrics.
     #[cfg(feature = "metrics")]
     #[must_use]
     pub fn with_metrics(mut self, metrics: &crate::EtcdMetrics) -> Self {
@@ -210,17 +216,19 @@ impl Recorder {
         self.state.subscribe()
     }
 
-    /// Records until `stop` is cancelled, and then takes up to three seconds to store the last writes.
-    /// The next recorder continues, unless etcd has compacted its history meanwhile.
+    /// Records until `stop` is cancelled, and then takes up to three seconds to store the last
+    /// writes. The next recorder continues, unless etcd has compacted its history meanwhile.
     ///
     /// # Errors
-    /// A [fatal](BackupError::is_fatal) error that has lasted for twelve periods, such as a wrong password. While etcd or
-    /// the store is only down or full, the recorder keeps trying, and its [state](Self::subscribe) has the problem.
+    /// A [fatal](BackupError::is_fatal) error that has lasted for twelve periods, such as a wrong
+    /// password. While etcd or the store is only down or full, the recorder keeps trying, and its
+    /// [state](Self::subscribe) has the problem.
     pub async fn try_run(self, stop: CancellationToken) -> Result<(), Arc<BackupError>> {
         self.work(&stop, self.period * PERIODS).await
     }
 
-    /// Does the same as [`try_run`](Self::try_run), but never gives up. Watch its [state](Self::subscribe).
+    /// Does the same as [`try_run`](Self::try_run), but never gives up. Watch its
+    /// [state](Self::subscribe).
     pub async fn run(self, stop: CancellationToken) {
         while self.work(&stop, Duration::MAX).await.is_err() {
             stop.run_until_cancelled(sleep(self.period / 5)).await;
@@ -475,8 +483,8 @@ pub(in crate::backup) fn usable_period(period: Duration) -> Duration {
 }
 
 impl Recording {
-    /// Returns `true` if a recorder that has run `since` this time has had no proof for two minutes. A new leader or
-    /// a new base takes less.
+    /// Returns `true` if a recorder that has run `since` this time has had no proof for two
+    /// minutes. A new leader or a new base takes less.
     #[must_use]
     #[doc(hidden)]
     pub fn is_behind(&self, since: Timestamp, now: Timestamp) -> bool {
