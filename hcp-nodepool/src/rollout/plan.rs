@@ -33,7 +33,7 @@ pub struct Plan {
     pub finished: bool,
 }
 
-/// One action. Nodes are named by their machines.
+/// One action of a rollout. Nodes are identified by machine name.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(tag = "action", rename_all = "camelCase")]
 #[non_exhaustive]
