@@ -48,8 +48,8 @@ impl Objects {
         Self::open_unverified(snapshot)
     }
 
-    /// Finds the objects in a file that is verified already, or has no digest, as a copy of `member/snap/db`.
-    /// A damaged value can go unnoticed.
+    /// Finds the objects in a file that is verified already, or has no digest, as a copy of
+    /// `member/snap/db`. A damaged value can go unnoticed.
     ///
     /// # Errors
     /// [`ObjectsError::Snapshot`] if the file is missing, or is not an etcd database.
@@ -67,7 +67,8 @@ impl Objects {
         }
     }
 
-    /// Downloads and verifies a backup. The copy has no name, and takes room in the store's [scratch directory](BackupStore::scratch) until the result is dropped.
+    /// Downloads and verifies a backup. The temporary file is unlinked, and uses space in the
+    /// store's [scratch directory](BackupStore::scratch) until the result is dropped.
     ///
     /// # Errors
     /// [`ObjectsError`] if the backup is gone or damaged, or the disk is full.
@@ -75,7 +76,8 @@ impl Objects {
         Ok(Self::new(store.index(backup, "/").await?))
     }
 
-    /// Does the same for a recorded moment, and also returns the description of that state. Writes nothing to the store.
+    /// Does the same for a recorded moment, and also returns the description of that state. Writes
+    /// nothing to the store.
     ///
     /// # Errors
     /// [`ObjectsError`] as for [`BackupStore::fold`].
@@ -105,7 +107,8 @@ impl Objects {
         self
     }
 
-    /// Shows the values of Secrets, and other credentials such as the key of a Route. They are hidden by default.
+    /// Shows the values of Secrets, and other credentials such as the key of a Route. They are
+    /// hidden by default.
     #[must_use]
     pub const fn show_secrets(mut self, show: bool) -> Self {
         self.show_secrets = show;
@@ -132,10 +135,12 @@ impl Objects {
         Ok(entries.collect())
     }
 
-    /// Returns the one object that matches. As in `kubectl`, a built-in resource comes before a custom one of the same name.
+    /// Returns the one object that matches. As in `kubectl`, a built-in resource comes before a
+    /// custom one of the same name.
     ///
     /// # Errors
-    /// [`ObjectsError`] if no object or several match, or the object cannot be decrypted or decoded.
+    /// [`ObjectsError`] if no object or several match, or the object cannot be decrypted or
+    /// decoded.
     pub fn get(&self, selector: &Selector) -> Result<Object, ObjectsError> {
         let mut ids = Vec::from_iter(select(&[self], selector)?);
         if selector.resource.is_some() && ids.iter().any(ObjectId::is_built_in) {
@@ -169,13 +174,14 @@ impl Objects {
         Ok(object)
     }
 
-    /// Lists the changes from this backup to a newer one, apart from `resourceVersion` and `managedFields`.
+    /// Lists the changes from this backup to a newer one, apart from `resourceVersion` and
+    /// `managedFields`.
     ///
     /// Each backup uses its own keys. Secret values appear only if both backups show them.
     ///
     /// # Errors
-    /// [`ObjectsError`] if a file cannot be read, or the resource is unknown. An unreadable object is
-    /// [`Change::NotCompared`], and no error.
+    /// [`ObjectsError`] if a file cannot be read, or the resource is unknown. An unreadable object
+    /// is [`Change::NotCompared`], and no error.
     pub fn diff(&self, newer: &Self, selector: &Selector) -> Result<Vec<Difference>, ObjectsError> {
         let mut differences = Vec::new();
         for id in select(&[self, newer], selector)? {
