@@ -169,7 +169,7 @@ impl fmt::Display for Evidence {
             Self::ReadFailed { kind } => write!(f, "linearizable read fails: {kind}"),
             Self::CheckFailed { failure } => failure.fmt(f),
             Self::ConnectionsUnknown => {
-                f.write_str("its links were not checked: /metrics gives no answer")
+                f.write_str("its peer connections were not checked: /metrics gives no answer")
             }
             Self::Isolated { why } | Self::NotChecked { why } => f.write_str(why),
             Self::NameDiffers { listed } => write!(f, "its name in the member list is {listed:?}"),
@@ -217,7 +217,10 @@ impl fmt::Display for Evidence {
                 write!(f, "member {id} at {peer_url} is not in the topology")
             }
             Self::AnsweredByAnother { name } => {
-                write!(f, "member {name:?} answers at its client URL, or their data are exchanged")
+                write!(
+                    f,
+                    "member {name:?} answers at its client URL, or the two members' data directories are swapped"
+                )
             }
             Self::ForeignCluster { id, expected: Some(expected) } => {
                 write!(f, "belongs to cluster {id}, not {expected}")

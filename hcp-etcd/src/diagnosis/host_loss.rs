@@ -11,7 +11,7 @@ use crate::topology::EtcdUrl;
 pub enum HostNeeded {
     /// No member has proved a quorum, or none answers.
     #[error(
-        "etcd has proved no quorum; check its members, and the endpoints and certificates of this client"
+        "etcd has not confirmed a quorum; check its members, and the endpoints and certificates of this client"
     )]
     NoQuorum,
     /// Too few healthy voters would be left.

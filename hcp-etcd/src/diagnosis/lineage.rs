@@ -210,7 +210,7 @@ impl fmt::Display for LostHistory {
                 write!(f, "members that serve other data than before: {members}")
             }
             Self::Overwritten => f.write_str(
-                "the stores differed, and members may have copied the corrupt one since",
+                "the members' databases differed, and members may have copied the corrupt database since",
             ),
             Self::Incomplete { member, revision, cluster } => write!(
                 f,

@@ -128,7 +128,7 @@ impl fmt::Display for Performance {
         }
         self.unmeasured
             .iter()
-            .try_for_each(|member| writeln!(f, "the syncs of {member} were not measured"))
+            .try_for_each(|member| writeln!(f, "the disk sync times of {member} were not measured"))
     }
 }
 

@@ -63,7 +63,7 @@ impl ClusterApi for Client {
         match added {
             Ok(answer) => match answer.member() {
                 Some(member) => Ok(MemberId::new(member.id())),
-                None => Err(via.error(ApiErrorKind::Retry, "the answer names no member")),
+                None => Err(via.error(ApiErrorKind::Retry, "etcd's answer names no member")),
             },
             Err(error) if error.message.contains(classify::PEER_URL_EXISTS) => {
                 via.adopt(member).await?.ok_or_else(|| via.failed(&error))
@@ -153,7 +153,9 @@ impl ClusterApi for Client {
         let mut via = session_in(&self.inner, name, via, cluster).await?;
         let Status { version, db_size, .. } = &via.status;
         if *call == Maintenance::Defragment && is_unsafe_to_defragment(version) {
-            let message = format!("etcd {version} may damage its data meanwhile; upgrade it first");
+            let message = format!(
+                "etcd {version} may damage its data during this operation; upgrade it first"
+            );
             return Err(via.error(ApiErrorKind::Fatal, message));
         }
         let patience = self.inner.options.change_timeout + reading_takes(*db_size);

@@ -256,7 +256,7 @@ impl MemberControl for PodMembers {
         if pod.is_none()
             && claim.as_ref().is_some_and(|it| it.metadata.deletion_timestamp.is_none())
         {
-            let problem = "its pod does not exist, and new data would not help; look at the events of the StatefulSet";
+            let problem = "its pod does not exist, and replacing the member's data would not help; look at the events of the StatefulSet";
             return Err(ControlError::stale(ControlAction::Inspect, member.clone(), problem));
         }
         // Until its new claim exists, an interrupted replacement must go on with the old one.
@@ -418,7 +418,9 @@ fn obstacle(pod: &Pod, container: &str, now: Timestamp) -> Option<String> {
     };
     let (reason, message) = stuck.or_else(unscheduled)?;
     let message = one_line(message.unwrap_or("look at its events"));
-    Some(format!("its pod cannot start, and new data would not help: {reason}: {message}"))
+    Some(format!(
+        "its pod cannot start, and replacing the member's data would not help: {reason}: {message}"
+    ))
 }
 
 async fn last_exit(

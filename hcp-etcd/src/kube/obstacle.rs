@@ -74,18 +74,19 @@ impl fmt::Display for RepairObstacle {
                  which members with data ignore",
             ),
             Self::Script => write!(f,
-                "a script or the image decides what a pod without data does; replace the member \
+                "a script or the image decides how a pod without data starts; replace the member \
                  as {OTHER_LAYOUTS} describes for other layouts",
             ),
             // Without the flag, the healthy members would not find their logs.
             Self::Setting { name } if name == "--wal-dir" => f.write_str(
-                "with --wal-dir, a new pod may get an old log; replace the member by hand, and \
-                 empty both of its directories",
+                "with --wal-dir, a new pod may get an old write-ahead log; replace the member by \
+                 hand, and empty both of its directories",
             ),
             Self::Setting { name } => write!(
                 f,
-                "with {name}, a new pod may get an old log, or other peers than the member list \
-                 has; remove it, and write the members and other settings into the template"
+                "with {name}, a new pod may get an old write-ahead log, or other peers than the \
+                 member list has; remove it, and write the members and other settings into the \
+                 template"
             ),
             Self::NoClaim => f.write_str(
                 "the data cannot be set aside; restore a backup into a new StatefulSet that has \
@@ -93,8 +94,8 @@ impl fmt::Display for RepairObstacle {
             ),
             Self::FilledClaim => write!(
                 f,
-                "a new claim would not be empty; {RECREATE} without dataSource, dataSourceRef and \
-                 volumeName"
+                "a new volume claim would not be empty; {RECREATE} without dataSource, \
+                 dataSourceRef and volumeName"
             ),
             Self::InitContainer { name } => write!(
                 f,
@@ -121,7 +122,7 @@ impl fmt::Display for RepairObstacle {
                 "--initial-cluster does not name exactly its pods; correct that flag, or the number of replicas",
             ),
             Self::NoNode => f.write_str("no ready node would take the new pod, so the member stays as it is; add or uncordon a node that its selectors, tolerations and anti-affinity allow"),
-Self::NoVolume => f.write_str("the new claim would get no volume, so the member stays as it is; create an empty PersistentVolume of its storage class, on a node that can take the pod"),
+Self::NoVolume => f.write_str("the new volume claim would get no volume, so the member stays as it is; create an empty PersistentVolume of its storage class, on a node that can take the pod"),
 Self::Permission { verb, resource } => write!(
                 f,
                 "the repair could not start the new member; allow `{verb}` for {resource} in this \

@@ -175,7 +175,7 @@ pub enum SetRestoreError {
     },
     /// The `StatefulSet` or its namespace is going away. [`SetRestore::cancel_by_name`] frees the pods.
     #[error(
-        "the StatefulSet or its namespace has been deleted; cancel the restore, which frees its pods"
+        "the StatefulSet or its namespace has been deleted; cancel the restore, which removes its finalizers from the pods"
     )]
     #[non_exhaustive]
     SetDeleted,
@@ -382,7 +382,7 @@ impl fmt::Display for SetRestore {
         writeln!(f, "data: {}", self.source.backup)?;
         self.risks.iter().try_for_each(|risk| writeln!(f, "warning: {risk}"))?;
         if self.journal.phase == RestorePhase::Start {
-            return f.write_str("warning: the members have got these data already, so this run LOADS NO DATA; it only starts and checks the members");
+            return f.write_str("warning: the members have already received these data, so this run LOADS NO DATA; it only starts and checks the members");
         }
         self.findings.fmt(f)?;
         for member in &self.silent {
@@ -400,7 +400,7 @@ impl fmt::Display for SetRestore {
         if self.stops_first {
             writeln!(
                 f,
-                "The first phase only tries the images. The data are unpacked after the stop."
+                "The first phase only tests the container images. The data are unpacked after etcd has stopped."
             )?;
         }
         write!(

@@ -66,10 +66,10 @@ pub trait LogbookStore: fmt::Debug + Send + Sync {
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum LogbookError {
     /// Another replica has changed the logbook since it was read.
-    #[error("another replica has changed the logbook; read it again")]
+    #[error("another replica has changed the repair logbook; read the logbook again")]
     Conflict,
     /// The store failed.
-    #[error("the logbook cannot be used: {0}")]
+    #[error("the repair logbook cannot be used: {0}")]
     Failed(String),
 }
 

@@ -937,7 +937,10 @@ mod tests {
         assert_eq!(full(1, 20).action.name(), "restart");
         let plan = full(5, 60);
         assert_eq!(plan.action, Action::NeedsHuman);
-        assert!(plan.to_string().contains("as its disk is full: free space there"), "{plan}");
+        assert!(
+            plan.to_string().contains("as its disk is full: free space on that disk"),
+            "{plan}"
+        );
         assert_eq!(full(5, 300).action.name(), "restart");
         // Only new data help after this exit.
         let removed = joining(["new", "old"], ExitCause::RemovedFromCluster, 1, 60);

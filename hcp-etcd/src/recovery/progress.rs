@@ -156,7 +156,7 @@ pub enum RecoveryError {
     },
     /// Too many other clusters replace members now ([`Executor::with_permits`](super::Executor::with_permits)).
     #[error(
-        "waits, because many other clusters replace members now: look for a common cause, such as their storage"
+        "waits, because many other clusters are replacing members now: look for a common cause, such as their storage"
     )]
     TooManyReplacements,
     /// Another replica acts on this cluster.

@@ -356,7 +356,7 @@ impl fmt::Display for Reason {
             ),
             Self::UnseenVoters { healthy, quorum } => write!(
                 f,
-                "there is a quorum of {quorum}, but only {healthy} of its members are seen: \
+                "there is a quorum of {quorum}, but only {healthy} of its members can be reached: \
                  check the network from here to the others"
             ),
             Self::QuorumLost { since } => {
@@ -379,9 +379,10 @@ impl fmt::Display for Reason {
                 whole_seconds(*since)
             ),
             Self::StoresDiffer => f.write_str(
-                "members hold different data, and no majority can be trusted: stop all writers, keep every data \
-                 directory, find out which store is the good one; then stop the other members, and accept the \
-                 cluster as it is if the good ones are a quorum, or else restore",
+                "members hold different data, and no majority can be trusted: stop all writers, \
+                 keep every data directory, find out which members have the right data; then stop \
+                 the other members, and accept the cluster as it is if the good members form a \
+                 quorum, or else restore a backup",
             ),
             Self::SeveralClusters => f.write_str(
                 "the members form several clusters that all accept writes: stop all writers, keep \
@@ -450,11 +451,11 @@ impl fmt::Display for Reason {
             ),
             Self::KeepsExiting { member, cause: ExitCause::DiskFull, .. } => write!(
                 f,
-                "{member} does not run, as its disk is full: free space there. Data that were set aside take some, too"
+                "{member} does not run, as its disk is full: free space on that disk. Old data that earlier repairs have set aside also use space"
             ),
             Self::KeepsExiting { member, exits, cause } => write!(
                 f,
-                "{member} exited {} ({cause}), and new data may not help: read its log", counted(exits, "time")
+                "{member} exited {} ({cause}), and replacing its data may not help: read its log", counted(exits, "time")
             ),
             Self::NotStarted { member } => {
                 write!(f, "{member} does not run: check its volume, and what its supervisor says")
@@ -469,8 +470,8 @@ impl fmt::Display for Reason {
             }
             Self::WouldCopyBadStore { member } => write!(
                 f,
-                "the store of {member} is corrupt, and a member that joins may get a copy of it: replace \
-                 {member} first"
+                "the database of {member} is corrupt, and a member that joins may get a copy of \
+                 that database: replace {member} first"
             ),
             Self::VoterDisconnected { member } => write!(
                 f,
@@ -499,7 +500,7 @@ impl fmt::Display for Reason {
                 "{member} reports its status, but linearizable reads fail: look at its disk and its log"
             ),
             Self::CorruptionRepaired => f.write_str(
-                "alarm CORRUPT still forbids writes, although a member was replaced and all stores agree",
+                "alarm CORRUPT still forbids writes, although a member was replaced and all members have the same data",
             ),
             Self::CutOff { member } => write!(
                 f,
@@ -507,13 +508,13 @@ impl fmt::Display for Reason {
                  check the network between its peer URL and the others"
             ),
             Self::ObservationTooOld { at } => {
-                write!(f, "the observation of {} is too old: observe again", whole_seconds(*at))
+                write!(f, "the observation of {} is too old: probe the members again", whole_seconds(*at))
             }
             Self::StoresNotCompared => {
-                f.write_str("the members' stores were not compared: compare all members")
+                f.write_str("the members' data were not compared: compare all members")
             }
             Self::NoFreshSnapshot => {
-                f.write_str("there is no verified snapshot of the last ten minutes: take one")
+                f.write_str("there is no verified snapshot from the last ten minutes: take a snapshot")
             }
             Self::ClusterNotHealthy { state } => {
                 write!(f, "the cluster is {state}: repair it first")

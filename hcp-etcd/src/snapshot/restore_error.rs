@@ -19,7 +19,7 @@ pub enum RestoreError {
     Members(#[from] TopologyError),
     /// Only one member should be restored, but it is not in the list of members, or the time is missing.
     #[error(
-        "{only} cannot be restored alone; give all members, and `began` the same time on every host"
+        "{only} cannot be restored alone; list all members, and set `began` to the same time on every host"
     )]
     Alone {
         /// The member.

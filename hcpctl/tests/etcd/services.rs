@@ -236,7 +236,7 @@ impl Stage {
 
     async fn logs_json(&self, service: &mut Protect) {
         if self.kind == Kind::Protect {
-            logs(service, "a drill has proved").await;
+            logs(service, "the backup has passed a drill").await;
         }
         terminate(service).await;
         let log = service.log();
@@ -254,7 +254,11 @@ impl Stage {
             Kind::Serve | Kind::Proxy => [0, 0],
         };
         assert!(!events.is_empty());
-        assert_eq!(["backup taken", "a drill has proved the backup"].map(count), expected, "{log}");
+        assert_eq!(
+            ["backup taken", "the backup has passed a drill (test restore)"].map(count),
+            expected,
+            "{log}"
+        );
     }
 }
 

@@ -85,7 +85,7 @@ fn a_renamed_segment_is_named_and_keeps_latest_from_meaning_an_earlier_moment() 
     let run = |line: &str| store.backup(&format!("{line} {IDENTITY}"));
     for command in ["list", "verify", "history"] {
         let (output, notes) = ends(&mut run(&format!("{command} clusters/prod")), 1);
-        assert!((output + &notes).contains(".old is not named as a recorder"), "{command}");
+        assert!((output + &notes).contains(".old does not have a valid file name"), "{command}");
     }
     let error = ends(&mut run("fold clusters/prod --at latest"), 3).1;
     assert!(error.contains(".old") && error.contains("last good revision is 6"), "{error}");

@@ -32,7 +32,7 @@ pub(in crate::backup) const NO_ETCD: &str = "install etcd, or name the directory
 pub enum BackupError {
     /// The configuration of a store cannot be used. See also
     /// [`needs_recipients`](Self::needs_recipients).
-    #[error("the store of backups cannot be used: {0}")]
+    #[error("the backup store cannot be used: {0}")]
     Config(String),
     /// The store refused a request, or did not answer.
     #[error(
@@ -152,7 +152,9 @@ pub enum BackupError {
         problem: ImportProblem,
     },
     /// An entry of the store that cannot be trusted may be the newest backup.
-    #[error("the newest backup is in doubt: {0}; choose a backup by its id, or delete that entry")]
+    #[error(
+        "the newest backup is in doubt, because a newer entry in the store is unusable: {0}; choose a backup by its id, or delete that entry"
+    )]
     NewestInDoubt(Box<Flawed>),
     /// The store has trusted keys, and none of them has signed a manifest as it is.
     #[error("{object} {}; use another backup, and find out who has written to the store", if *is_missing { Flaw::UNSIGNED } else { Flaw::WRONG_SIGNATURE })]

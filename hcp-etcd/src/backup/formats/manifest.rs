@@ -395,7 +395,7 @@ impl fmt::Display for Backup {
             (None, None) => {}
         }
         if self.is_of_copy() {
-            f.write_str("\n  note: this backup is of a copy, so no default chooses it")?;
+            f.write_str("\n  note: this backup is of a copy of the original etcd, so no restore chooses it by default")?;
         }
         if let Some(loss) = self.open_loss() {
             write!(f, "\n  WARNING: taken after a loss: {loss}")?;
@@ -409,7 +409,7 @@ impl fmt::Display for Backup {
         {
             write!(
                 f,
-                "\n  note: not proved to continue the backup {}, because too little evidence is left",
+                "\n  note: not proved to continue the backup {}, and may lack writes from that backup; too little history is left to compare the two",
                 after.escape_debug()
             )?;
         }
@@ -420,6 +420,6 @@ impl fmt::Display for Backup {
         self.unsaved_keys.iter().try_for_each(|key| {
             write!(f, " {} ({})", key.name.escape_debug(), key.provider.escape_debug())
         })?;
-        f.write_str("; save the key, and name it as a saved key")
+        f.write_str("; save the key outside the backup store, and name it as a saved key")
     }
 }

@@ -89,8 +89,9 @@ impl fmt::Display for UnprovedSeam {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "the recording was resumed after revision {} WITHOUT PROOF of the same history; \
-             if etcd was restored then, a fold across that revision is wrong",
+            "the recording was resumed after revision {} WITHOUT PROOF of the same history; if \
+             etcd was restored then, a point-in-time restore across that revision gives wrong \
+             data",
             self.revision
         )
     }
@@ -118,16 +119,18 @@ impl Recorded {
 impl fmt::Display for Unusable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (path, problem) = match self {
-            Self::UnknownName(path) => {
-                (path, "is not named as a recorder names its files; rename it back, or delete it")
-            }
+            Self::UnknownName(path) => (
+                path,
+                "does not have a valid file name for recorded changes; rename it back, or delete it",
+            ),
             Self::TwoClusters(path) => (
                 path,
                 "was recorded at the same time as another cluster; move the wrong cluster's folder out of the store",
             ),
-            Self::Unreadable(path) => {
-                (path, "cannot be read, so the order of the spans is unknown; name a revision")
-            }
+            Self::Unreadable(path) => (
+                path,
+                "cannot be read, so the order of the recorded time ranges is unknown; name a revision",
+            ),
             Self::NoBackup(path) => (
                 path,
                 "has segments without a usable backup; if the folder was renamed, or a backup was moved, undo that change",
@@ -171,8 +174,7 @@ impl Folded {
         let damaged = self.damaged_bases.iter().map(|id| unused(id, "is DAMAGED"));
         let foreign = self.foreign_bases.iter().map(|id| unused(id, "has ANOTHER HISTORY"));
         let seams = self.unproved_seams.iter().flatten().map(ToString::to_string);
-        let old =
-            "an older version has made this fold, and has not checked its history; fold again";
+        let old = "an older version has built this point-in-time backup (fold) without checking its history; fold again";
         let old = self.unproved_seams.is_none().then(|| old.to_owned());
         damaged.chain(foreign).chain(seams).chain(old).collect()
     }

@@ -24,7 +24,7 @@ pub struct Survivor {
 pub enum RestoreRefusal {
     /// A member has newer data than the store.
     #[error(
-        "{survivor}, and the store ends at revision {revision}; back up the surviving member and restore that backup, or choose to ignore its newer data{}", if *is_proved { "" } else { "; the data of that member are NOT PROVED to continue those in the store, so compare the numbers of keys" }
+        "{survivor}, and the store ends at revision {revision}; back up the surviving member and restore that backup, or choose to ignore its newer data{}", if *is_proved { "" } else { "; that member's data MAY LACK writes that the store has, so compare the numbers of keys" }
     )]
     #[non_exhaustive]
     Survivor {
@@ -47,7 +47,7 @@ pub enum RestoreRefusal {
         revision: u64,
     },
     /// The caller has named a run whose data etcd has used on this host.
-    #[error("the run {} is over, because etcd has used its data; to restore again, name no run on the first host", run.escape_debug())]
+    #[error("the restore run {} is over, because etcd has used its data; to restore again, name no run on the first host", run.escape_debug())]
     #[non_exhaustive]
     RunIsOver {
         /// The id of the run.
@@ -124,7 +124,7 @@ pub enum RestoreRefusal {
         serving: Vec<String>,
     },
     /// A copy would replace data that may belong to a member of the production.
-    #[error("{} has the data of an etcd that is no copy, perhaps of the production; give the copy an empty directory, or move these data away", data_dir.display())]
+    #[error("{} has the data of an etcd that is not a copy, perhaps the production etcd; give the copy an empty directory, or move these data away", data_dir.display())]
     #[non_exhaustive]
     CopyOverOriginal {
         /// The data directory.
@@ -163,14 +163,14 @@ pub enum RestoreRefusal {
         record: String,
     },
     /// The snapshot of a flawed entry may have the newest data that exist.
-    #[error("the snapshot {} may be intact, so nothing was deleted; import that file first, or delete it on purpose", snapshot.escape_debug())]
+    #[error("the snapshot {} may be intact, so nothing was deleted; import that file first, or confirm that you want to delete the snapshot", snapshot.escape_debug())]
     #[non_exhaustive]
     IntactSnapshot {
         /// The path of the snapshot in the store.
         snapshot: String,
     },
     /// No old data show under which user etcd runs.
-    #[error("{} has no data that show under which user etcd runs; name that user, even if it is root", data_dir.display())]
+    #[error("{} has no old data whose owner shows which user runs etcd; name that user, even if it is root", data_dir.display())]
     #[non_exhaustive]
     UnknownOwner {
         /// The data directory.

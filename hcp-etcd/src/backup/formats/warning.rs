@@ -171,7 +171,7 @@ impl fmt::Display for DataWarning {
             ),
             Self::Unproved { backup } => write!(
                 f,
-                "the chosen data are not proved to continue the backup {}; if etcd has lost data since, choose that backup",
+                "the chosen data may lack writes from backup {}, because a common history is not proved; if etcd has lost data since, choose that backup",
                 backup.escape_debug()
             ),
             Self::OtherData { holder, revision, cause } => write!(
@@ -220,7 +220,7 @@ impl fmt::Display for DataWarning {
             ),
             Self::OtherCluster { peer_urls } => write!(
                 f,
-                "these data are of ANOTHER etcd, with the members {}; unless you are moving that etcd here, check the name of the backups, or restore a copy",
+                "this backup is from a DIFFERENT etcd cluster, with the members {}; unless you are moving that etcd here, check the name of the backups, or restore a copy",
                 peer_urls.join(", ").escape_debug()
             ),
             Self::NotCompared { holder, problem } => write!(

@@ -127,7 +127,7 @@ impl fmt::Display for Branches {
             let newest = newest.escape_debug();
             writeln!(
                 f,
-                "a copy at other addresses, which no default chooses: up to the backup {newest}"
+                "a copy at other addresses, which no restore chooses by default: up to the backup {newest}"
             )?;
         }
         if let Some(state) = &self.before_loss {

@@ -41,7 +41,10 @@ impl BackupStore {
         mut name: impl FnMut(&[u8]) -> Option<K>,
     ) -> Result<Changes<K>, BackupError> {
         if catalog.chains.is_empty() {
-            return Err(not_recorded("no change is recorded; start a recorder", None));
+            return Err(not_recorded(
+                "no change is recorded; start a recorder (continuous backup)",
+                None,
+            ));
         }
         let mut chains: Vec<_> = catalog.chains.iter().collect();
         chains.sort_by_key(|chain| (!catalog.is_superseded(chain), chain.id.began));

@@ -58,7 +58,7 @@ impl Claimant {
             info!(cluster, %renewed, "another replica is taking this backup; waiting for it");
             return Ok(None);
         }
-        warn!(cluster, %renewed, "the claim of another replica has expired");
+        warn!(cluster, %renewed, "another replica's lock on this backup has expired, so this replica tries to take the backup");
         store.delete_object(&path).await?;
         Ok(store.create(&path, self.name.clone().into()).await?.then_some(path))
     }
@@ -68,7 +68,7 @@ impl Claimant {
         loop {
             sleep(RENEWAL).await;
             if let Err(error) = store.replace(&claim, self.name.clone().into()).await {
-                warn!(%error, "the claim is not renewed, so another replica may take the same backup");
+                warn!(%error, "the lock on this backup could not be renewed, so another replica may take the same backup");
             }
         }
     }

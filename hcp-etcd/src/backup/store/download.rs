@@ -105,7 +105,7 @@ impl<'a> Download<'a> {
                     if !outage.pause().await {
                         return Err(error);
                     }
-                    warn!(%error, offset = self.tally.size, "the download is resumed");
+                    warn!(%error, offset = self.tally.size, "the download from the backup store was interrupted, and is resumed");
                 }
                 piece => break piece?,
             }

@@ -227,7 +227,9 @@ impl BackupStore {
         let signer =
             self.signer.as_ref().ok_or_else(|| refused("only S3 stores support presigned URLs"))?;
         if self.unstored_backup(&backup.cluster).is_some_and(|fold| fold.file == backup.file) {
-            return Err(refused("a local fold has no URL"));
+            return Err(refused(
+                "a point-in-time backup that was built locally is not in the store, so it has no URL",
+            ));
         } else if valid > URL_LIFE {
             return Err(refused("a presigned URL can be valid for at most 7 days"));
         }

@@ -104,7 +104,9 @@ impl BackupStore {
         let same: Vec<_> = catalog.backups.iter().filter(is_same).collect();
         for earlier in same {
             match Box::pin(self.check(earlier)).await {
-                Err(error @ BackupError::Damaged { .. }) => warn!(%error, "this fold is not used"),
+                Err(error @ BackupError::Damaged { .. }) => {
+                    warn!(%error, "a stored point-in-time backup (fold) is damaged, and is not reused")
+                }
                 checked => return checked.map(|_| earlier.clone()),
             }
         }
@@ -259,7 +261,7 @@ impl BackupStore {
                 Err(error @ BackupError::Damaged { .. }) => (&mut damaged_bases, error),
                 Err(error) => return Err(error),
             };
-            warn!(%error, "the fold cannot build on this backup");
+            warn!(%error, "this backup cannot be the base for point-in-time recovery");
             unused.push(base.id().to_owned());
             problem = Some(error);
         }

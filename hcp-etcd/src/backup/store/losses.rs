@@ -79,7 +79,9 @@ impl BackupStore {
             return Ok(None);
         }
         let read = self.record(path, files).await;
-        read.inspect_err(|error| warn!(%error, "this record of a person's decision is unusable"))
+        read.inspect_err(
+            |error| warn!(%error, "a record of `backup accept` in the store is unusable"),
+        )
     }
 
     /// Returns the readable records of clock steps. Without them, a step back looks like a loss.

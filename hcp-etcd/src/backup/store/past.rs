@@ -118,7 +118,7 @@ pub(super) async fn place(
         warn!(
             cluster,
             backup = new.id(),
-            "this etcd is a copy, so no default chooses its backups; back it up under another name, or accept its branch if it is the production"
+            "this etcd is a copy, so no restore chooses its backups by default; back it up under another name, or accept its branch if it is the production"
         );
     } else if let Some(loss) = new.open_loss() {
         warn!(cluster, "{loss}");

@@ -186,7 +186,7 @@ impl BackupStore {
 #[cfg(feature = "kube")]
 pub(crate) fn unrecorded(problem: &str) -> String {
     const WARNING: &str =
-        "the store does not know of this restore until the next backup; take one soon";
+        "the store does not know of this restore until the next backup; take a backup soon";
     warn!(target: "hcp_etcd::unchecked", problem, "{WARNING}");
     format!("{WARNING} ({problem})")
 }

@@ -42,7 +42,7 @@ impl Scratch {
         let _ = lock.try_lock();
         let janitor = Janitor::start(directory.path());
         let janitor = janitor.inspect_err(|error| {
-            warn!(%error, "/bin/sh does not start, so a kill would leave temporary files behind");
+            warn!(%error, "cannot start the cleanup helper /bin/sh, so temporary files stay behind if this process is killed");
         });
         Ok(Self { directory, _lock: lock, janitor: janitor.ok() })
     }

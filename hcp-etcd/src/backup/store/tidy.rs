@@ -34,7 +34,9 @@ impl BackupStore {
             for group in to_merge(&chain, now) {
                 match self.merge(chain.id.directory(cluster), &chain, &group).await {
                     Err(error @ BackupError::Store { .. }) => return Err(error),
-                    Err(error) => warn!(%error, "these segments are not merged"),
+                    Err(error) => {
+                        warn!(%error, "could not merge these segments (files of recorded changes)")
+                    }
                     Ok(()) => {}
                 }
             }

@@ -107,7 +107,7 @@ impl Drills {
     /// Shows the result of an earlier process. Returns `true` if no drill is due.
     async fn recall(&self) -> bool {
         let stored = self.store.record(&self.path(), &[]).await.unwrap_or_else(|error| {
-            warn!(cluster = self.cluster, %error, "the result of the last drill is unknown");
+            warn!(cluster = self.cluster, %error, "the result of the last drill (test restore) is unknown");
             None
         });
         let now = SystemClock.now();
@@ -126,7 +126,7 @@ impl Drills {
         match Box::pin(self.drill_newest()).await {
             Ok(None) => false,
             Ok(Some(backup)) => {
-                info!(name: "drill-passed", cluster, backup = backup.id(), "a drill has proved the backup");
+                info!(name: "drill-passed", cluster, backup = backup.id(), "the backup has passed a drill (test restore)");
                 let now = SystemClock.now();
                 self.remember(LastDrill { proved: Some(now), has_failed: false }).await;
                 self.show_proof(now);

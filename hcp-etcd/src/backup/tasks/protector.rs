@@ -88,10 +88,10 @@ pub enum ProtectError {
     #[error(transparent)]
     Discovery(#[from] DiscoveryError),
     /// Backups or the recording have a [fatal](BackupError::is_fatal) error.
-    #[error("the protection has ended")]
+    #[error("the protection has ended: backups and the recording of changes have stopped")]
     Backup(#[source] Arc<BackupError>),
     /// Drills are wanted, but cannot run on this machine.
-    #[error("drills cannot run: {0}, or turn drills off")]
+    #[error("drills (test restores) cannot run: {0}, or turn drills off")]
     NoDrills(String),
 }
 

@@ -29,7 +29,7 @@ impl Underway {
             warn!(
                 name: "backup-abandoned",
                 cluster,
-                "the running backup is abandoned, because it has not ended {GRACE:?} after the stop"
+                "the running backup is abandoned, because it has not finished within the shutdown timeout of {GRACE:?}"
             );
         }
     }

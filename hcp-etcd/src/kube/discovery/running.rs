@@ -19,7 +19,9 @@ impl HostedEtcd {
             let errors = members.filter_map(|it| Some((&it.name, it.member_list.as_ref().err()?)));
             // All guesses but one are expected to have the wrong name.
             match errors.min_by_key(|(_, error)| error.kind == ProbeErrorKind::ServerNameMismatch) {
-                Some((pod, error)) => format!("no pod tells the member list; {pod}: {error}"),
+                Some((pod, error)) => {
+                    format!("no pod returns the etcd member list; {pod}: {error}")
+                }
                 None => {
                     "the member list does not fit the pods; see `etcdctl member list`".to_owned()
                 }

@@ -101,11 +101,13 @@ impl PodMembers {
                 Err(kube::Error::Api(status)) if status.code == 409 => {}
                 Err(error) => return Err(failed(error)),
                 Ok(()) if step == JoinStep::Wait => {}
-                Ok(()) => info!(%member, step = step.id(), "replacing the pod and the claim"),
+                Ok(()) => {
+                    info!(%member, step = step.id(), "replacing the pod and the volume claim")
+                }
             }
             sleep(POLL).await;
         }
-        Err(stale("its old pod or claim is still terminating; look at their finalizers"))
+        Err(stale("its old pod or volume claim is still terminating; look at their finalizers"))
     }
 
     async fn patch_hold(&self, claim: &str, uid: &str, directive: &str) -> kube::Result<()> {

@@ -231,7 +231,7 @@ impl fmt::Display for Cancellation {
         f.write_str(match self {
             Self::Nothing => "no restore is unfinished",
             Self::Undone => "the restore is cancelled",
-            Self::Abandoned => "the restore is cancelled, and its pods are free; the volumes may have different data, so restore again if you still use them",
+            Self::Abandoned => "the restore is cancelled, and the pods' finalizers are removed; the volumes may have different data, so restore again if you still use them",
         })
     }
 }

@@ -89,7 +89,7 @@ impl Helpers {
                 Helper::Receiving => receivers.extend(member.helper.as_deref()),
                 Helper::Waiting(why) | Helper::Failed(why) => missing.push(why),
                 Helper::Outdated => {
-                    missing.push(format!("the helper of {} is being replaced", member.name));
+                    missing.push(format!("the helper pod of {} is being replaced", member.name));
                 }
             }
         }
@@ -97,7 +97,7 @@ impl Helpers {
         if !view.is_majority(reachable) {
             self.given_up.clear();
             return Ok(Err(format!(
-                "no majority can get the data: {}",
+                "the data cannot be written to a majority of the members: {}",
                 view.describe(obstacles.first())
             )));
         } else if !missing.is_empty() {
@@ -111,13 +111,13 @@ impl Helpers {
                 && !plan.layout(&plan.set)?.may_leave_on_stop();
             match script_failure(plan, pod, error) {
                 Err(SetRestoreError::Script { pod: helper, source }) if is_dispensable => {
-                    tracing::warn!(target: "hcp_etcd::unchecked", helper, cause = %source, "a volume has not taken the data, so the other members start without its member");
+                    tracing::warn!(target: "hcp_etcd::unchecked", helper, cause = %source, "writing to a volume failed, so the other members start without that volume's member");
                     self.given_up.insert(pod.uid());
                 }
                 failure => return failure,
             }
         }
-        Ok(Err("the helpers have not unpacked the data".to_owned()))
+        Ok(Err("the helper pods have not unpacked the data yet".to_owned()))
     }
 
     /// Puts the data in place. The goal is reached if `filled` was read after the last swap.
@@ -133,9 +133,12 @@ impl Helpers {
             return Ok(Ok(()));
         }
         let nodes: Vec<_> = due.iter().filter_map(|pod| node_of(pod)).collect();
-        reporter.set(format!("the helpers on {} rename the directories", nodes.join(", ")));
+        reporter.set(format!(
+            "the helper pods on {} are moving the restored data into place",
+            nodes.join(", ")
+        ));
         let swaps: Vec<_> = due.iter().map(|pod| swap_in(SetPlace::of(&plan.etcd), pod)).collect();
-        let mut outcome = Ok(Err("the claims are being checked".to_owned()));
+        let mut outcome = Ok(Err("the volume claims are being checked".to_owned()));
         for (pod, result) in due.iter().zip(join_all(swaps).await) {
             match result {
                 Ok(()) => self.swapped.extend([pod.uid()]),
@@ -165,7 +168,9 @@ impl Helpers {
         let lacks_claim = purpose == Purpose::Fill && member.deleted_claim().is_some();
         let Some(pod) = member.helper.as_deref() else {
             if lacks_claim {
-                return waiting("needs a new claim, and the old claim is still being deleted");
+                return waiting(
+                    "needs a new volume claim, and the old claim is still being deleted",
+                );
             } else if purpose == Purpose::Fill {
                 Box::pin(plan.create_claim(member)).await?;
             }

@@ -59,7 +59,10 @@ pub(super) async fn hold(place: SetPlace<'_>, view: &SetView) -> Attempt<()> {
     if let Some(pod) = &member.pod {
         change_hold(place, pod, REMOVE).await?;
     }
-    Ok(Err(format!("the claim of {} is being deleted; the member gets a new volume", member.name)))
+    Ok(Err(format!(
+        "the volume claim of {} is being deleted; the member gets a new volume",
+        member.name
+    )))
 }
 
 /// Deletes the helpers, and lets the controller create the pods again. Returns `false` if nothing was left.

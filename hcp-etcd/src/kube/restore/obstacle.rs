@@ -100,7 +100,7 @@ impl Obstacle {
             Self::TrialRejected { member, node, words } => (
                 "cannot-start-again",
                 format!(
-                    "{member} runs on node {node}, but a trial pod like that member gets no node: {words}"
+                    "{member} runs on node {node}, but a test pod with the same requirements cannot be scheduled: {words}"
                 ),
                 "remove the cordon or the taint of that node, or make room on the node",
             ),
@@ -124,14 +124,14 @@ impl Obstacle {
             Self::SpareClaims { claims, .. } => (
                 "spare-claims",
                 format!(
-                    "the claims {} are not restored, so their members could serve the old data with a quorum if the set grows again",
+                    "the volume claims {} are not restored, so their members could serve the old data with a quorum if the StatefulSet is scaled up again",
                     claims.join(", ")
                 ),
-                "give the set its earlier size first, so that all members are restored; only if the set stays this small, keep those volumes and delete their claims",
+                "scale the StatefulSet back to its earlier size first, so that all members are restored; only if the set stays this small, keep those volumes and delete their claims",
             ),
             Self::SpaceUnchecked => (
                 "not-checked",
-                "the free space on the volumes is NOT CHECKED before the stop".to_owned(),
+                "the free space on the volumes is NOT CHECKED before etcd is stopped".to_owned(),
                 "make sure that each volume has room for the restored data beside the old data",
             ),
             Self::RollsOut => (
@@ -160,7 +160,7 @@ impl Obstacle {
                 format!(
                     "the dry run of a member's pod has failed, but the controller may get another answer: {answer}"
                 ),
-                "check whether this answer applies to controllers",
+                "check whether the API server also gives this answer to the StatefulSet controller",
             ),
             Self::Missing(cause) => (
                 "reference-missing",

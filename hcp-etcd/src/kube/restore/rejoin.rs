@@ -46,7 +46,10 @@ impl fmt::Display for Rejoin {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Repair => f.write_str("repair the absent members"),
-            Self::SecondRestore => write!(f, "this layout has no repair, so {SECOND_RESTORE}"),
+            Self::SecondRestore => write!(
+                f,
+                "members of this StatefulSet cannot be repaired automatically, so {SECOND_RESTORE}"
+            ),
             Self::Unknown { cause } => write!(
                 f,
                 "try a repair, although the layout could not be checked ({cause}); if the repair refuses, {SECOND_RESTORE}"

@@ -125,7 +125,7 @@ impl Procedure<'_, '_> {
             .await?;
             self.enter(RestorePhase::Swap).await?;
             self.plan.journal.left_out = self.until(|this, view| this.swap(view).boxed()).await?;
-            self.reporter.set("the store has not recorded the restore");
+            self.reporter.set("the restore is not yet recorded in the backup store");
             Box::pin(self.plan.record()).await;
         }
         self.enter(RestorePhase::Start).await?;
@@ -134,7 +134,7 @@ impl Procedure<'_, '_> {
         })
         .await?;
         let (diagnosis, absent) = self.until(|this, view| this.start(view).boxed()).await?;
-        self.reporter.set("the logbook of repairs has not accepted the new cluster");
+        self.reporter.set("the restored cluster is not yet recorded in the repair logbook");
         let mut executor = self.plan.etcd.executor("").map_err(KubeError::from)?;
         Box::pin(executor.accept_cluster()).await.map_err(logbook_error)?;
         self.place.set_hands_off(false).await?;
@@ -178,7 +178,7 @@ impl Procedure<'_, '_> {
             match self.until(|this, view| this.helpers.try_images(this.plan, view).boxed()).await {
                 // The plan has found that the real helper is admitted, and that helper runs before the stop.
                 Err(SetRestoreError::HelperDenied { answer }) if !self.plan.stops_first => {
-                    tracing::warn!(target: "hcp_etcd::unchecked", answer, "the images of the template are not tried");
+                    tracing::warn!(target: "hcp_etcd::unchecked", answer, "the pod template's images are not tested, because the API server denies the test pod");
                 }
                 tried => tried?,
             }

@@ -110,7 +110,7 @@ pub(super) async fn survivor_among(
         Ok(Err(RestoreRefusal::Survivor { survivor, .. })) => Some(survivor.member),
         Ok(_) => None,
         Err(error) => {
-            tracing::warn!(target: "hcp_etcd::unchecked", %error, "the member with the highest revision is saved without a comparison");
+            tracing::warn!(target: "hcp_etcd::unchecked", %error, "the member with the highest revision is backed up without comparing its data with the other members");
             None
         }
     }

@@ -74,7 +74,11 @@ impl SetRestore {
         let path = self.database.as_ref().map_or_else(|| snapshot.clone(), DataDirectory::database);
         let size = tokio::fs::metadata(&path).await?.len();
         let progress = |sent: u64| {
-            reporter.set(format!("the helpers have received {} of {} MiB", sent >> 20, size >> 20));
+            reporter.set(format!(
+                "the helper pods have received {} of {} MiB",
+                sent >> 20,
+                size >> 20
+            ));
         };
         let Some(directory) = &self.database else {
             let transfer = FileTransfer::of(&path, 0, encoding).await?;

@@ -49,7 +49,7 @@ impl<'a> Reporter<'a> {
     pub(super) fn new(listener: &'a mut (dyn FnMut(RestoreProgress<'_>) + Send)) -> Self {
         Self(Mutex::new(Reports {
             listener,
-            current: "the journal is being written".to_owned(),
+            current: "the restore's progress is being saved in its journal ConfigMap".to_owned(),
             reported: String::new(),
             reported_at: Instant::now(),
         }))

@@ -85,7 +85,7 @@ impl LogbookSession {
             released = change(&**store, release).await.map(drop);
         }
         if let Err(error) = released {
-            warn!(%error, "other replicas may have to wait before they can act");
+            warn!(%error, "could not release the repair lock, so other replicas may have to wait before they can act");
         }
     }
 

@@ -76,7 +76,7 @@ pub enum ReplacementError {
         data_dir: PathBuf,
     },
     /// Another process on this host is replacing a member of the same cluster.
-    #[error("another replacement uses {}; wait for its end, or stop that process", directory.display())]
+    #[error("another replacement uses {}; wait until that replacement has finished, or stop that process", directory.display())]
     #[non_exhaustive]
     Busy {
         /// The directory of that replacement.

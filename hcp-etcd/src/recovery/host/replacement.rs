@@ -330,7 +330,10 @@ impl fmt::Display for HostReplacement {
             )?;
         }
         if self.accepts_cluster {
-            writeln!(f, "warning: writes that only the old data have will not reach the cluster")?;
+            writeln!(
+                f,
+                "warning: writes that exist only in this member's old data will not reach the cluster"
+            )?;
         }
         f.write_str(if self.has_old_data {
             "The old data stay in the data directory."

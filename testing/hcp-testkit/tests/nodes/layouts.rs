@@ -224,8 +224,8 @@ async fn the_plan_names_the_data_of_another_etcd() {
     const OTHER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../hcp-etcd/tests/data/small.db");
     let Some(site) = Box::pin(Site::install(PLAIN)).await else { return };
     let plan = RESTORE.replace("--yes", "--dry-run");
-    assert!(!site.run(&plan, 0).contains("ANOTHER etcd"));
-    assert!(site.run(&plan.replace("main", OTHER), 0).contains("ANOTHER etcd"));
+    assert!(!site.run(&plan, 0).contains("DIFFERENT etcd"));
+    assert!(site.run(&plan.replace("main", OTHER), 0).contains("DIFFERENT etcd"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -257,7 +257,7 @@ async fn a_shrunken_set_leaves_no_old_majority_behind() {
     site.run("kubectl -n db delete pods --all --now --wait=false", 0);
     site.run("kubectl -n db wait pod/kv-1 pod/kv-2 --for=delete --timeout=5m", 0);
     let refusal = site.run(RESTORE, 1);
-    assert!(refusal.contains("the claims data-kv-1, data-kv-2 are not restored"));
+    assert!(refusal.contains("the volume claims data-kv-1, data-kv-2 are not restored"));
     for command in refusal.lines().filter(|line| line.trim().starts_with("kubectl ")) {
         site.run(command, 0);
     }

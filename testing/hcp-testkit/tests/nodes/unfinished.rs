@@ -32,7 +32,7 @@ async fn the_status_names_the_way_out_and_a_deleted_namespace_ends() {
     assert!(user.run(&cancel, 1).contains("cannot be cancelled"));
     chart.kubectl("delete namespace db --wait=false").await;
     assert!(user.run(&restore, 1).contains("add --cancel"));
-    assert!(user.run(CANCEL, 0).contains("its pods are free"));
+    assert!(user.run(CANCEL, 0).contains("the pods' finalizers are removed"));
     chart.wait_for("namespace/db", ".kind", str::is_empty).await;
 }
 

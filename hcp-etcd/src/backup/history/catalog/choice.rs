@@ -94,7 +94,7 @@ impl BackupCatalog {
         self.check_copies()?;
         let restore_point = self.restore_point(restore_target).map_err(|loss| {
             not_recorded(
-                format!("{loss}; the newest backup lacks them"),
+                format!("{loss}; the newest backup lacks the lost data"),
                 loss.is_recorded.then_some(loss.revision),
             )
         })?;
@@ -116,7 +116,7 @@ impl BackupCatalog {
             .or_else(|| recorded_ranges.into_iter().find(has_same_state));
         let mut found = found.ok_or_else(|| {
  let id = restore_point.backup.id();
- not_recorded(format!("the backup {id} is newer than all that is recorded; choose that backup by its id"), None)
+ not_recorded(format!("the backup {id} is newer than all recorded changes; choose that backup by its id"), None)
 })?;
         found.span.last_revision = restore_point.revision;
         Ok(found)
@@ -144,7 +144,9 @@ impl BackupCatalog {
             Moment::Latest | Moment::LastGood => false,
         };
         if let Some(span) = self.recorded_ranges().into_iter().map(|it| it.span).find(is_earlier) {
-            let problem = format!("{moment} is not recorded; the span before it is {span}");
+            let problem = format!(
+                "{moment} is not recorded; the recovery window before that moment is {span}"
+            );
             return not_recorded(problem, Some(span.last_revision));
         }
         let Some(nearest) = self.nearest_backup(moment) else {
@@ -184,7 +186,7 @@ impl BackupCatalog {
             .as_ref()
             .is_some_and(|it| it.span.breaks_off && it.span.last_revision == end);
         let problem = if breaks_off {
-            format!("the segment with revision {} is missing", end + 1)
+            format!("the segment (file of recorded changes) with revision {} is missing", end + 1)
         } else if let Some(file) = self.unknown.first() {
             file.to_string()
         } else if let Some(chain) = self.orphans().find(is_later) {

@@ -38,7 +38,9 @@ impl fmt::Display for Gap {
                 "etcd's history differs from the recorded history, as after a restore"
             }
             Self::OtherId => "the cluster has another id",
-            Self::Unproved => "no hash proves that etcd has the history of the newest backup",
+            Self::Unproved => {
+                "no hash confirms that etcd still has the writes in the newest backup"
+            }
             Self::ClockStep => "the system clock has jumped",
         })
     }

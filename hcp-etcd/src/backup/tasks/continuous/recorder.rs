@@ -297,7 +297,8 @@ impl Recorder {
         if proved >= Some(stopped_at) {
             return;
         }
-        let cause = "the store or etcd has not answered at the stop".to_owned();
+        let cause =
+            "the store or etcd did not answer while the recorder was shutting down".to_owned();
         if (self.log_filter)(&not_recorded(cause, None)) {
             warn!(
                 name: "writes-unrecorded",
@@ -450,7 +451,8 @@ impl Recorder {
 
     fn report_gap(&self, why: Gap) {
         warn!(hosted_cluster = self.label, %why, "the recording has a gap");
-        let gap = not_recorded(format!("{why}, so a new span begins with a new backup"), None);
+        let gap =
+            not_recorded(format!("{why}, so a new recovery window begins with a new backup"), None);
         self.state.send_modify(|state| state.problem = Some(Arc::new(gap)));
     }
 

@@ -139,7 +139,7 @@ impl Seen {
             problems.push(Reason::BackupMissing.with("a backup is overdue"));
         }
         problems.extend(self.newest.iter().flat_map(|newest| &newest.unsaved_keys).map(|key| {
-            Reason::BackupIncomplete.with(format_args!("some values cannot be read without the encryption key {}; save it, and name it as a saved key", key.name.escape_debug()))
+            Reason::BackupIncomplete.with(format_args!("some values cannot be read without the encryption key {}; save the key outside the backup store, and name it as a saved key", key.name.escape_debug()))
         }));
         problems
             .extend(self.obstacle.iter().map(|obstacle| Reason::BackupIncomplete.with(obstacle)));

@@ -268,7 +268,7 @@ impl HostRestore {
             let why = if self.is_copy {
                 "a copy writes nothing to the store"
             } else if self.host.run.is_some() {
-                "the run was given"
+                "the run id was given"
             } else {
                 "the data come from a file"
             };

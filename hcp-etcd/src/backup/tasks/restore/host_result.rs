@@ -55,8 +55,8 @@ impl fmt::Display for HostRestored {
             ),
             Some(why) => write!(
                 f,
-                "\nThe store cannot tell whether these are restored: {missing} ({why}).\n\
-                 Start etcd only when each host has printed the run {run}; hosts with another run form no cluster with this one."
+                "\nThe store cannot tell whether these members are restored: {missing} ({why}).\n\
+                 Start etcd only when each host has printed the run {run}; hosts with a different run id will not form a cluster with this host."
             ),
         }
     }

@@ -59,7 +59,7 @@ impl Recorder {
             && is_due
             && let Err(error) = self.etcd.back_up(&self.store, &self.cluster).await
         {
-            warn!(hosted_cluster = self.label, %error, "old segments are not deleted, because no new backup could be taken");
+            warn!(hosted_cluster = self.label, %error, "expired segments (files of recorded changes) are not deleted, because no new backup could be taken");
         }
     }
 
@@ -68,7 +68,7 @@ impl Recorder {
         let tidying = self.store.tidy_segments(&self.cluster, catalog, before(now, self.keep), now);
         let failure = Box::pin(tidying).await.err();
         if let Some(error) = &failure {
-            warn!(hosted_cluster = self.label, %error, "old segments could not be deleted");
+            warn!(hosted_cluster = self.label, %error, "expired segments (files of recorded changes) could not be deleted");
         }
         let refusal = failure.filter(|error| !error.is_retryable()).map(Into::into);
         self.state.send_modify(|state| state.refused_deletion = refusal);
