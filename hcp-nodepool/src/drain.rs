@@ -516,7 +516,7 @@ impl fmt::Display for Step {
         match self {
             Self::Evict | Self::Skip(_) => Ok(()),
             Self::Terminating => f.write_str(" (being deleted)"),
-            Self::Delete => f.write_str(" (deleted without an eviction, before the forced end)"),
+            Self::Delete => f.write_str(" (deleted without an eviction, before the drain timeout)"),
             Self::RunsToItsEnd => write!(f, " (labelled {DRAIN_LABEL}=wait-completed)"),
             Self::Protected => f.write_str(" (protected: move or delete it yourself)"),
             Self::Held => f.write_str(" (keeps running until the blocked pods can leave)"),

@@ -20,7 +20,10 @@ pub(super) async fn waits_for(node: &Node, is_server: &Selects, client: &Client)
         match tenant::pods_in(client, namespace, is_member).await {
             Ok(pods) if is_stranded(&pods, node) => return true,
             Ok(_) => {}
-            Err(error) => tracing::warn!(error = &error as &dyn Error, "the gate stays closed"),
+            Err(error) => tracing::warn!(
+                error = &error as &dyn Error,
+                "cannot list the pods that answer the gate's check, so the gate stays closed"
+            ),
         }
     }
     false

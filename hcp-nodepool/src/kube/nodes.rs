@@ -118,7 +118,10 @@ impl Nodes {
             let mut nodes = Self::list(client, &which).await?;
             if let Some(node) = only.filter(|_| nodes.all.is_empty()) {
                 // An update may delete its node, so a missing node does not fail the undo.
-                tracing::warn!(node, "the cluster has no node of this name, so no drain is undone");
+                tracing::warn!(
+                    node,
+                    "the cluster has no node of this name, so there is no drain to undo"
+                );
             }
             nodes.owner = Some(owner.to_owned());
             let mut is_done = true;

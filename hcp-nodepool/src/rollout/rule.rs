@@ -277,12 +277,12 @@ impl Rule for RolloutRule {
             }
             Self::DrainBlocked { ends: Some(end), .. } => {
                 return format!(
-                    "repair the unready replicas of these pods first; if there are none, run more replicas, correct their PodDisruptionBudgets, or follow a quoted denial; pods that are left at {end:.0} are terminated with the node, so save their data"
+                    "repair the unready replicas of these pods first; if there are none, run more replicas, correct their PodDisruptionBudgets, or resolve the eviction denial that is quoted; pods that are left at {end:.0} are terminated with the node, so save their data"
                 )
                 .into();
             }
             Self::DrainBlocked { ends: None, .. } => {
-                "repair the unready replicas of these pods first; if there are none, run more replicas, correct their PodDisruptionBudgets, follow a quoted denial, or set a drain timeout (`nodeDrainTimeout`, `with_force_after`), for which 0 means no limit"
+                "repair the unready replicas of these pods first; if there are none, run more replicas, correct their PodDisruptionBudgets, resolve the eviction denial that is quoted, or set a drain timeout (`nodeDrainTimeout`, `with_force_after`), for which 0 means no limit"
             }
             Self::DrainSlow { .. } => "look at the pods that do not terminate; if their node is dead, switch it off, and delete them with --force",
             Self::DrainTimedOut { .. } => "check that these pods run elsewhere",
@@ -293,7 +293,7 @@ impl Rule for RolloutRule {
             Self::OldMachine { .. } => "delete the machine to get a new one",
             Self::NotAccepted { .. } => "if this lasts, correct the NodePool, or read the log of the HyperShift operator",
             Self::NoProgress { .. } => "check that Cluster API runs; if new machines fail one after the other, set the earlier release and configuration again",
-            Self::DrainLimit { .. } => "wait, or raise the limits on drains; the drain of a paused pool counts until you uncordon its node",
+            Self::DrainLimit { .. } => "wait, or raise the limits on concurrent drains; the drain of a paused pool counts until you uncordon its node",
             Self::WaitsFor { state: FOR_A_PERSON, .. } => "delete its machine when the node may be replaced, or set `update: {rolling: {maxSurge: 0, maxUnavailable: 1}}` in the annotation hcp-nodepool/strategy",
             Self::NoDaemon { .. } => "choose the update `rolling`, or run a daemon that reports in the node's annotation machineconfiguration.openshift.io/state; HyperShift starts none for this pool",
             Self::AutoscalerMayDrain => "set spec.autoScaling.min to spec.autoScaling.max until the rollout has finished",
@@ -303,16 +303,16 @@ impl Rule for RolloutRule {
             Self::PodsStay { .. } => "expect downtime of these pods if the node reboots",
             Self::VolumesAttached { .. } => "if the pods of these volumes do not start elsewhere, check the storage driver",
             Self::UpdateRepeated { .. } => "if the first update is still running, raise `with_lost_update_timeout`",
-            Self::OtherReplica => "wait; the lock of a killed replica expires after 30 seconds",
-            Self::WorkloadDegraded { .. } => "if this lasts, repair these pods; do not loosen the budget, which protects the others",
+            Self::OtherReplica => "wait; the lock of a killed replica of this program expires after 30 seconds",
+            Self::WorkloadDegraded { .. } => "if this lasts, repair these pods; do not loosen the PodDisruptionBudget, which protects the remaining pods",
             Self::DrainHopeless { .. } => "add a node for these pods; if an autoscaler would add the node, use `without(Precaution::RefuseHopeless)`; or accept their downtime, and leave them on the node with `with_spared_pods`",
             Self::DrainPostponed { .. } => "remove that cause: repair or move these pods, or correct their PodDisruptionBudget; other nodes go first",
             Self::WorkloadDown { is_awaited: true, .. } => "if this lasts, repair the workload, or exempt it with `with_exempt_pods`; no further node is drained until then",
             Self::WorkloadDown { .. } => "check the workload; the rollout does not wait for it, because it has no PodDisruptionBudget",
             Self::WorkloadUnchecked { .. } => "check the workload; for Deployments, StatefulSets and ReplicaSets, the permission `get` lets the rollout check this itself",
             Self::GateClosed { .. } => "remove that cause, and the drain resumes; if the drain itself closes the gate, use `Gate::only_before_cordon`; if the gate waits for the cordon, use `Gate::only_after_drain`",
-            Self::GateUnanswered { .. } => "check that the server returns after the update; no further node is cordoned until then",
-            Self::LastReadyPod { .. } => "wait; to wait without a time limit, give the workload a PodDisruptionBudget, and to evict at once, use `with_exempt_pods`",
+            Self::GateUnanswered { .. } => "check that the server that answers the gate's check returns after the update; no further node is cordoned until then",
+            Self::LastReadyPod { .. } => "wait; to wait without a timeout, give the workload a PodDisruptionBudget, and to evict at once, use `with_exempt_pods`",
             Self::OtherRollout { .. } => "wait, or call the other rollout off; do not uncordon the node, which may be rebooting",
         }
         .into()
@@ -337,7 +337,7 @@ impl fmt::Display for RolloutRule {
             }
             Self::WorkloadUnchecked { workload } => write!(
                 f,
-                "{workload} has fewer pods than before, and counts as scaled down without a check"
+                "{workload} has fewer pods than before, and is assumed to be scaled down; its replica count was not checked"
             ),
             Self::LastReadyPod { node, workload, until } => write!(
                 f,
@@ -346,7 +346,7 @@ impl fmt::Display for RolloutRule {
             Self::GateClosed { gate, why } => write!(f, "the gate {gate} is closed: {why}"),
             Self::GateUnanswered { gate, why } => write!(
                 f,
-                "the gate {gate} is passed without an answer, because its server waits for the drained node: {why}"
+                "the gate {gate} is passed without an answer, because the server that answers its check cannot run until the drained node is back: {why}"
             ),
             Self::OtherRollout { node, rollout } => {
                 write!(f, "the rollout {} keeps {node} out of service", Printable::new(rollout))
@@ -359,12 +359,16 @@ impl fmt::Display for RolloutRule {
             }
             Self::PodsStay { node, pods } => write!(f, "these pods stay on {node}: {}", few(pods)),
             Self::VolumesAttached { node, volumes, until } => {
-                write!(f, "{node} still has volumes, and waits until {until:.0}: {}", few(volumes))
+                write!(
+                    f,
+                    "{node} still has volumes attached, and waits until {until:.0}: {}",
+                    few(volumes)
+                )
             }
             Self::UpdateRepeated { node } => {
                 write!(f, "{node} shows no sign of its update, so the update is requested again")
             }
-            Self::OtherReplica => f.write_str("another replica takes this step"),
+            Self::OtherReplica => f.write_str("another replica of this program takes this step"),
             Self::WorkloadDegraded { budget, pods } => {
                 write!(f, "PodDisruptionBudget {budget} has fewer ready pods than before")?;
                 if pods.is_empty() { Ok(()) } else { write!(f, "; not ready: {}", few(pods)) }
@@ -380,7 +384,9 @@ impl fmt::Display for RolloutRule {
                 "if the autoscaler removes a new node, Cluster API drains an old one at once",
             ),
             Self::Paused { by } => write!(f, "paused by {by}"),
-            Self::WindowClosed { opens } => write!(f, "the next window opens at {opens}"),
+            Self::WindowClosed { opens } => {
+                write!(f, "the next maintenance window opens at {opens}")
+            }
             Self::NotReady { revision, node, count, since, problem } => {
                 write!(f, "{node} is not ready with {revision} since {since}")?;
                 write_rest(f, problem.as_ref(), *count)
@@ -399,7 +405,7 @@ impl fmt::Display for RolloutRule {
             }
             Self::TooManyBroken { broken, of } => write!(f, "{broken} of {of} nodes are not ready"),
             Self::OldMachine { node, count } => {
-                write!(f, "the machine of {node} has earlier settings")?;
+                write!(f, "the machine of {node} has outdated settings")?;
                 write_rest(f, None, *count)
             }
             Self::NotAccepted { why } => {

@@ -188,7 +188,9 @@ impl Strategy {
         let strategy: Self =
             serde_json::from_value(fields.into()).map_err(|error| wrong(&error))?;
         if strategy.windows.iter().any(|window| !window.length.is_positive()) {
-            return Err(wrong(&"a window never opens, because its length is not above 0s"));
+            return Err(wrong(
+                &"a maintenance window never opens, because its length is not above 0s",
+            ));
         }
         if strategy.deadline.is_zero() || strategy.repair_after.is_some_and(|it| it.is_zero()) {
             return Err(wrong(

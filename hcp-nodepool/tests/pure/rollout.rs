@@ -469,7 +469,7 @@ fn the_strategy_of_a_pool_comes_from_its_spec_and_its_annotation() {
     (expected.update, expected.repair_after) = (Update::BlueGreen, None);
     assert_eq!(strategy("{update: blueGreen, soak: 10m, repairAfter: null}"), Ok(expected));
     let closed = strategy("windows: [{start: '22:00', length: 0s}]").unwrap_err().to_string();
-    assert!(closed.contains("a window never opens"), "{closed}");
+    assert!(closed.contains("a maintenance window never opens"), "{closed}");
     for limit in ["maxDrains: 0", "maxDrainsPerZone: 0"] {
         let stuck = strategy(limit).unwrap_err().to_string();
         assert!(stuck.contains("a limit of 0 drains holds every node back"), "{stuck}");

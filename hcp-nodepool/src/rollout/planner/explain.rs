@@ -58,7 +58,7 @@ impl Awaited {
             Self::RefusingPods => "is ready, but accepts no pods",
             Self::Soaking => "is ready, but not for long enough",
             Self::KeptForRollback => {
-                "is drained, and kept until the new nodes have proved themselves"
+                "is drained, and kept until the new nodes have proved to be healthy"
             }
             Self::ManualDeletion => FOR_A_PERSON,
         }
