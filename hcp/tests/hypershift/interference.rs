@@ -72,7 +72,7 @@ pub(crate) async fn recover_deleted(bed: &Bed, ctl: &Ctl) {
     ctl.interrupt_at(recover, "--leave-silent-nodes").await;
     ctl.ends(&format!("{recover} --undo"), 1).await;
     let result = ctl.ends(&format!("{recover} --leave-silent-nodes"), 1).await.out;
-    assert!(result.contains("No node has reported"));
+    assert!(result.contains("No node has sent a heartbeat"));
     assert_eq!(bed.cloud.log(), instances);
     assert!(writer.lost_by(&hosted).await.is_disjoint(&before_backup));
     replace_machines(&bed.management, &bed.cloud, &result).await;

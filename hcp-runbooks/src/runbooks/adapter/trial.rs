@@ -128,7 +128,7 @@ fn why_ended(connection: Connection<'_>, pod: &Pod) -> Refusal {
 
 fn failed(connection: Connection<'_>, problem: String) -> Refusal {
     let remedy =
-        "repair the cause and try again, or leave out the trial if the members are not affected";
+        "repair the cause and try again, or skip the trial pod if the members are not affected";
     Refusal::TrialFailed { side: connection.side, problem, remedy, way: NextAction::SkipTrial }
 }
 

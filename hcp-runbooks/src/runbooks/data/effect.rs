@@ -281,7 +281,7 @@ impl fmt::Display for Effect {
             Self::ResumeRecoveryJob => f.write_str("resume Job etcd-recovery"),
             Self::SetHandsOff(Some(_)) => f.write_str("forbid automatic repairs of etcd"),
             Self::SetHandsOff(None) => f.write_str("allow automatic repairs of etcd"),
-            Self::AcceptCluster => f.write_str("accept the restored etcd in the logbook"),
+            Self::AcceptCluster => f.write_str("accept the restored etcd in the repair logbook"),
             Self::SetRepairHistory(_) => f.write_str("write the old history into the logbook"),
             Self::BackUp => f.write_str("back up etcd"),
             Self::BackUpWhole(_) => f.write_str("back up etcd and the objects of the cluster"),
@@ -307,7 +307,7 @@ impl fmt::Display for Effect {
             Self::ForgetAvailability(cluster) => write!(f, "mark {cluster} as not yet available"),
             Self::LabelPlane(plane, _) => write!(f, "label {plane} for Cluster API"),
             Self::SetOwners(object, _) => write!(f, "set the owners of {object}"),
-            Self::TryCluster(cluster) => write!(f, "let the operator judge a copy of {cluster}"),
+            Self::TryCluster(cluster) => write!(f, "let the operator validate a copy of {cluster}"),
             Self::RestartNetwork(pods) => write!(f, "delete the OVN pods {}", joined(pods)),
             Self::RestartDns => f.write_str("restart Deployment hypershift/external-dns"),
             Self::ChangeHub(cluster, change) => {

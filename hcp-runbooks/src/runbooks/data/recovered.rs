@@ -79,8 +79,9 @@ impl Recovered {
 impl fmt::Display for Nodes {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::Adopted => "A node that has joined after the backup has no Machine, and shows only after a restart of its kubelet. \
-                Compare the nodes with your instances or hosts.",
+            Self::Adopted => "A node that has joined after the backup has no Machine, and appears \
+                only after a restart of its kubelet. Compare the nodes with your instances or \
+                hosts.",
             Self::Unmanaged => "The hosts stay nodes if they reach the new API, but no Machine manages them: the backup lacks \
                 their Agents. The pools stay paused, because they would install other hosts.",
             Self::Lost => "The nodes were virtual machines on the source, and are lost with their disks. The pools stay \
@@ -94,7 +95,7 @@ impl fmt::Display for Recovered {
         let namespace = &self.namespace;
         let cluster = if self.cluster.is_empty() { "NAMESPACE/NAME" } else { &self.cluster };
         if self.has_no_node() {
-            writeln!(f, "No node has reported, so the cluster runs no workload yet.")?;
+            writeln!(f, "No node has sent a heartbeat, so the cluster runs no workload yet.")?;
         }
         writeln!(
             f,
@@ -104,7 +105,7 @@ impl fmt::Display for Recovered {
         for SilentMachine { name, provider_id, .. } in &self.silent {
             writeln!(
                 f,
-                "Machine {name} ({}) stays paused: its node has not reported, or its Agent is missing.",
+                "Machine {name} ({}) stays paused: its node has not sent a heartbeat, or its Agent is missing.",
                 provider_id.as_deref().unwrap_or("no instance")
             )?;
             for (case, verb) in [
@@ -118,7 +119,7 @@ impl fmt::Display for Recovered {
             writeln!(f, "Node {node} runs without a Machine, so no pool updates or removes it.")?;
         }
         for node in &self.unheard {
-            writeln!(f, "Node {node} has not reported, and has no Machine.")?;
+            writeln!(f, "Node {node} has not sent a heartbeat, and has no Machine.")?;
         }
         for pool in &self.paused_pools {
             writeln!(f, "NodePool {pool} stays paused until you remove its spec.pausedUntil.")?;

@@ -122,7 +122,7 @@ impl RunStatus {
             result.outage_seconds.map(|seconds| format!("the API was down for {seconds} s"));
         let has_no_node = result.recovered.as_ref().is_some_and(Recovered::has_no_node);
         let ended = if has_no_node {
-            "the control plane runs, but no node has reported".to_owned()
+            "the control plane runs, but no node has sent a heartbeat".to_owned()
         } else {
             format!("the {runbook} is {end}")
         };

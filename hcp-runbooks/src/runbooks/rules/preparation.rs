@@ -30,7 +30,7 @@ pub(crate) fn obstacle(reader: SideReader<'_>) -> Decision<Option<&'static str>>
     let etcd = &etcd_set(reader)?.workload;
     let reached = || Ok(if_answered(reader.disks())?.map_or(0, Vec::len));
     Ok(if *reader.skips_trial()? {
-        Some("the trial is left out")
+        Some("the trial pods are skipped")
     } else if reader.claims()?.iter().any(|claim| claim.is_exclusive) {
         Some("only one pod can mount a claim with the access mode ReadWriteOncePod")
     } else if etcd.ready < etcd.replicas {

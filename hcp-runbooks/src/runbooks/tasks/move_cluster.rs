@@ -40,7 +40,7 @@ use crate::runbooks::rules::notice::Notice;
 const LOG_TARGET: &str = "hcp::runbooks::move_cluster";
 
 const UNSEEN_ARRIVAL: &str =
-    "the downtime counts only until the API was ready, because no node was seen to arrive";
+    "the downtime counts only until the API was ready, because no node was seen to connect";
 
 /// A planned move. Use [`move_cluster`](crate::runbooks::move_cluster()) instead, which explains it.
 #[doc(hidden)]
@@ -134,7 +134,7 @@ impl MoveCluster {
             ),
             None => writeln!(
                 f,
-                "The outage has no limit: if the destination does not start, the API stays down until you undo the move."
+                "The downtime has no limit: if the destination does not start, the API stays down until you undo the move."
             ),
         }
     }
@@ -287,7 +287,7 @@ impl fmt::Display for MoveCluster {
             } else {
                 writeln!(
                     f,
-                    "The store has no recipients, so the move takes no whole backup. Without one, the loss of the source can lose the cluster."
+                    "The store has no recipients (encryption keys), so the move takes no whole backup. Without a whole backup, losing the source can lose the cluster."
                 )?;
             }
         }

@@ -217,7 +217,7 @@ impl Runbook for RestoreInPlace {
                 .detour
                 .iter()
                 .filter(|_| !state.is_undo())
-                .map(|cause| format!("the outage was longer than planned, because {cause}")),
+                .map(|cause| format!("the downtime was longer than planned, because {cause}")),
         );
         async move {
             let left = self.attempt(state.clone(), decide::left).await?;
@@ -283,7 +283,7 @@ impl fmt::Display for RestoreInPlace {
             let names = if f.alternate() { String::new() } else { rust_names(&self.advice()) };
             writeln!(
                 f,
-                "To lose less, make a backup of the newest member{names}, and restore that."
+                "To lose fewer writes, make a backup of the newest member{names}, and restore that."
             )?;
         }
         self.notices.iter().try_for_each(|notice| writeln!(f, "{notice}"))?;

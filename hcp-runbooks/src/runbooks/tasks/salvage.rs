@@ -126,7 +126,11 @@ impl fmt::Display for Salvage {
         }
         match (newest, &self.survivors.backup) {
             (Some(member), _) => {
-                write!(f, "To lose the least, save {}, and restore that backup.", member.name)
+                write!(
+                    f,
+                    "To lose the fewest writes, save {}, and restore that backup.",
+                    member.name
+                )
             }
             (None, Some(_)) => {
                 f.write_str("No member that could be read is newer than the backup.")

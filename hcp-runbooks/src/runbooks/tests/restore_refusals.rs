@@ -204,7 +204,7 @@ fn the_ban_of_a_person_on_repairs_outlasts_the_run() {
 #[rustfmt::skip]
 const DETOURS: &[(Step, Option<&str>, Change)] = &[
     (Prepare, None, |_| {}),
-    (Prepare, Some("the trial is left out"), |run| *run.source().skips_trial = true),
+    (Prepare, Some("the trial pods are skipped"), |run| *run.source().skips_trial = true),
     (Prepare, Some("ReadWriteOncePod"), |run| run.source().claims[0].is_exclusive = true),
     (Prepare, Some("pods/exec"), |run| drop(run.source().disks.pop())),
     (Prepare, Some("hcp-prepare-etcd-0 has failed: no space"), |run| {

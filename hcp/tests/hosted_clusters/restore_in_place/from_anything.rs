@@ -274,9 +274,9 @@ async fn a_restore_and_a_salvage_warn_of_a_newer_recording() {
 
         assert!(plan().await.contains(WARNING));
         let salvage = world.salvage().await.to_string();
-        assert!(salvage.contains(WARNING) && !salvage.contains("To lose the least"));
+        assert!(salvage.contains(WARNING) && !salvage.contains("To lose the fewest writes"));
         world.put("not recorded").await;
-        assert!(world.salvage().await.to_string().contains("To lose the least"));
+        assert!(world.salvage().await.to_string().contains("To lose the fewest writes"));
     };
     world.with_operators(test.boxed_local()).await;
 }

@@ -16,7 +16,7 @@ pub(super) const GIVE_UP: &str = "undo and give up the destination, which loses 
 pub(super) const TOUCH_NOTHING: &str = "do not unpause, start or delete anything yet, because \
     another management cluster may serve the same nodes";
 const GIVE_UP_SOURCE: &str =
-    "go on and give up the source, which discards writes that only the source has";
+    "continue and give up the source, which discards writes that only the source has";
 
 /// A reference to a heading of the manual.
 pub(super) struct See(&'static str, ManualPage);
@@ -124,8 +124,8 @@ impl fmt::Display for Remedy {
             ),
             Self::NoWayBack(forward) => write!(
                 f,
-                "a start of the source would delete machines or lose track of them, so there is no way back; \
-                 {forward}, or {BY_HAND}"
+                "starting the source would delete machines or lose track of them, so there is no \
+                 way back; {forward}, or {BY_HAND}"
             ),
             Self::GiveUpDestination => f.write_str(GIVE_UP),
             Self::GiveUpSource => f.write_str(GIVE_UP_SOURCE),

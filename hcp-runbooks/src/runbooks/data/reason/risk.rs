@@ -73,13 +73,13 @@ reasons! {
     }
     PoolsRoll { pools: String } = "pools-roll" {
         place: "Deployment hypershift/operator on the destination",
-        problem: "the destination has another mirror, so it will roll all nodes of {pools}",
+        problem: "the destination uses a different image registry mirror, so it will roll all nodes of {pools}",
         remedy: "to avoid that, give its operator the --registry-overrides of the source",
     }
     MachinesOutdated { machines: String } = "machines-outdated" {
         place: "the store",
-        problem: "the data have no ready Node for {machines}, so the recovery may wait for ever",
-        remedy: "when the other nodes have reported, go on without the missing nodes",
+        problem: "the restored data have no ready Node for {machines}, so the recovery may wait for ever",
+        remedy: "when the other nodes have sent a heartbeat, continue without the missing nodes",
     }
     NoOidcBucket = "no-oidc-bucket" {
         place: "Deployment hypershift/operator on the destination",
@@ -110,7 +110,7 @@ reasons! {
     }
     VolumesGone { claims: String } = "volumes-gone" {
         place: "the hosted cluster {cluster}",
-        problem: "claims come back whose volumes were deleted since the backup: {claims}",
+        problem: "the restore brings back PersistentVolumeClaims whose volumes were deleted since the backup: {claims}",
         remedy: "afterwards, delete these claims, or restore their disks",
     }
     VolumesForgotten { volumes: String } = "volumes-forgotten" {
@@ -137,8 +137,9 @@ reasons! {
     MemberLeft { member: String, cause: String } = "member-left" {
         place: "Pod {namespace}/{member}",
         problem: "etcd has to serve without {member}, because {cause}",
-        remedy: "after the restore, give its pod a node; if it does not join, replace it with `hcpctl \
-            etcd repair {cluster}`, which needs a new volume; until then, one more failure can stop the API",
+        remedy: "after the restore, make sure that the member's pod can be scheduled; if it does \
+            not join, replace it with `hcpctl etcd repair {cluster}`, which needs a new volume; \
+            until then, one more failure can stop the API",
         next: [RepairEtcd],
     }
     NoWayBack { name: String, cause: Unplaced } = "undo-cannot-start" {
@@ -167,7 +168,7 @@ reasons! {
     }
     JobsRepeat { jobs: String } = "jobs-repeat" {
         place: "the hosted cluster {cluster}",
-        problem: "work that was done since the backup may run again: {jobs}",
+        problem: "Jobs that have run since the backup may run again: {jobs}",
     }
     NodesOrphaned { nodes: String } = "nodes-orphaned" {
         place: "the hosted cluster {cluster}",
@@ -176,17 +177,17 @@ reasons! {
     }
     AuditEventsLost = "audit-events-lost" {
         place: "HostedCluster {cluster}",
-        problem: "the fast stop loses the audit events that the webhook has not received yet",
+        problem: "stopping the API servers quickly loses the audit events that the webhook has not received yet",
         remedy: "to keep the audit events, stop the API servers gracefully, which takes 70 seconds",
         next: [StopGracefully],
     }
     PartsBroken { names: String } = "parts-broken" {
         place: "the Deployments in {namespace} on the source",
-        problem: "these parts had no ready pod on the source, and may stay broken: {names}",
+        problem: "these Deployments had no ready pod on the source, and may stay broken: {names}",
     }
     ImageFollows { image: String } = "image-follows-mirror" {
         place: "StatefulSet {namespace}/etcd on the destination",
-        problem: "the sites have different mirrors, so etcd pulls {image}, unless you map it",
+        problem: "the source and the destination use different registry mirrors, so etcd pulls {image}, unless you map the image to another mirror",
         next: [MapImage],
     }
     DnsRestart = "dns-restart" {

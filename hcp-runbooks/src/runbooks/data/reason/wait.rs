@@ -54,7 +54,7 @@ reasons! {
     }
     PauseIsNew = "pause-is-new" {
         place: "HostedCluster {cluster}",
-        problem: "watching for some seconds whether the pause holds; the API is not stopped yet",
+        problem: "checking for some seconds that nothing removes the pause; the API is not stopped yet",
     }
     RecoveryJobRuns { side: Side } = "recovery-job-runs" {
         place: "Job {namespace}/etcd-recovery on the {side}",
@@ -90,7 +90,7 @@ reasons! {
     AddressesCannotFollow { cause: String } = "addresses-cannot-follow" {
         place: "HostedCluster {cluster} on the destination",
         problem: "the routes of the source cannot be deleted yet: {cause}",
-        remedy: "remove the cause, or state that you point DNS at the destination yourself",
+        remedy: "remove the cause, or confirm that you will point DNS at the destination yourself",
         next: [MoveAddressesByHand],
     }
     AddonMustPass = "addon-must-pass" {
@@ -158,7 +158,7 @@ reasons! {
     }
     StepGivenUp { cause: String } = "step-given-up" {
         place: "StatefulSet {namespace}/etcd",
-        problem: "given up, because {cause}; the pods of etcd will unpack the backup themselves",
+        problem: "this step is given up, because {cause}; the pods of etcd will unpack the backup themselves",
     }
     CertificatesMissing = "certificates-missing" {
         place: "the Secrets in {namespace}",
@@ -172,7 +172,7 @@ reasons! {
     DownloadUntrusted { side: Side, pod: String } = "download-untrusted" {
         place: "Pod {namespace}/{pod} on the {side}",
         problem: "{pod} cannot download the backup",
-        remedy: "etcd does not trust the store, so give its certificate authority, and resume the run",
+        remedy: "etcd does not trust the store's TLS certificate, so give the store's certificate authority, and resume the run",
         next: [GiveStoreCa],
     }
     DeploymentDown { side: Side, name: String } = "deployment-down" {
@@ -250,24 +250,25 @@ reasons! {
     NodesMissing { side: Side, pool: String, ready: i64, wanted: i64 } = "nodes-missing" {
         place: "NodePool {pool} on the {side}",
         problem: "{ready} of {wanted} nodes of {pool} have found the {side}",
-        remedy: "if no more come, check DNS, the conditions of the pool, and the Machines in {namespace}: a paused \
-            one does not report its node; if an instance has died, expect fewer nodes, and go on",
+        remedy: "if no more nodes connect, check DNS, the conditions of the pool, and the \
+            Machines in {namespace}: a paused Machine does not report its node; if an instance \
+            has died, lower the expected number of nodes, and continue",
         next: [ExpectNodes],
     }
     HeartbeatMissing { side: Side, machine: String } = "heartbeat-missing" {
         place: "Machine {namespace}/{machine} on the {side}",
         problem: "waiting for a heartbeat of the node of Machine {machine}",
-        remedy: "if none reaches the {side} in a minute, check DNS, the conditions of its pool, \
-            and that the Machine is not paused",
+        remedy: "if no heartbeat reaches the {side} in a minute, check DNS, the conditions of its \
+            pool, and that the Machine is not paused",
     }
     NodesMustReport = "nodes-must-report" {
         place: "HostedCluster {cluster} on the source",
-        problem: "the nodes need two minutes to report",
+        problem: "waiting two minutes for the nodes to report their status",
     }
     NetworkRestarts { node: String } = "network-restarts" {
         place: "Namespace openshift-ovn-kubernetes in the hosted cluster",
         problem: "the OVN pods of node {node} are starting again",
-        remedy: "if this lasts, look at these pods, or go on without the restart",
+        remedy: "if this lasts, look at these pods, or continue without restarting the OVN pods",
         next: [SkipNetworkRestart],
     }
 
@@ -297,21 +298,21 @@ reasons! {
     }
     NodesSilent { machines: String, hosts: String } = "nodes-silent" {
         place: "Namespace {namespace} on the destination",
-        problem: "the nodes of these machines have not reported: {machines}",
-        remedy: "check that they reach the destination at {hosts}; if the instances are gone, \
-                 go on without their nodes",
+        problem: "the nodes of these machines have not sent a heartbeat: {machines}",
+        remedy: "check that the nodes reach the destination at {hosts}; if the instances are \
+                 gone, continue without their nodes",
         next: [LeaveSilentNodes],
     }
     NoNodeReports { addresses: String } = "no-node-reports" {
         place: "HostedCluster {cluster} on the destination",
         problem: "no node of {cluster} reaches the destination",
-        remedy: "point {addresses} at the destination; if all nodes are gone, go on without them",
+        remedy: "point {addresses} at the destination; if all nodes are gone, continue without them",
         next: [LeaveSilentNodes],
     }
     SuccessorHasNoNode { addresses: String } = "successor-has-no-node" {
         place: "HostedCluster {cluster} on the destination",
         problem: "waiting for a heartbeat of a node on the destination",
-        remedy: "if none comes in a minute, point {addresses} at the destination",
+        remedy: "if no heartbeat comes in a minute, point {addresses} at the destination",
     }
     RunUnfinished = "run-unfinished" {
         place: "Lease {namespace}/hcp-runbook on the destination",

@@ -127,9 +127,9 @@ fn successor(sides: Sides<'_>) -> Decision<&Cluster> {
         Some(old) if old.infra_id != new.infra_id || old.openshift_id != new.openshift_id => {
             not("the cluster of this name on the destination has other ids")
         }
-        Some(old) if old.created >= new.created || new.meta().run.is_none() => {
-            not("no move or recovery has made the copy on the destination after that on the source")
-        }
+        Some(old) if old.created >= new.created || new.meta().run.is_none() => not(
+            "no move or recovery shows that the destination's copy is newer than the source's copy",
+        ),
         None | Some(_) => Ok(new),
     }
 }

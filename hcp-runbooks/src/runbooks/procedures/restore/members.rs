@@ -98,7 +98,7 @@ pub(crate) fn left(reader: SideReader<'_>) -> Decision<Vec<Risk>> {
     let pods = reader.workloads()?.etcd_workload().into_iter().flat_map(|etcd| &etcd.pods);
     let left = pods.filter(|pod| !pod.is_ready).map(|pod| {
         let cause = match (&pod.unschedulable, &pod.failure) {
-            (Some(_), _) => "its pod gets no node".to_owned(),
+            (Some(_), _) => "its pod cannot be scheduled".to_owned(),
             (None, Some(failure)) => format!("its pod is not ready ({failure})"),
             (None, None) => "its pod is not ready".to_owned(),
         };

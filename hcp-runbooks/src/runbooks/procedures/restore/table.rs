@@ -63,7 +63,7 @@ pub(super) const PREPARED: &[Row] = &{
             "unpack the backup beside the live data",
             &[Paused, RecoveryJobSuspended],
         )
-        .until("each volume has it")
+        .until("each volume has the unpacked backup")
         .slow(),
         stop_servers,
         stop_etcd,

@@ -95,7 +95,9 @@ fn adopt_machine(reader: SideReader<'_>, name: &str) -> Decision<Vec<Effect>> {
         ));
     }
     if reporting_node(reader, machine)?.is_none_or(|is_ready| !is_ready) {
-        return does_not_apply(format!("Machine {name} has no ready Node whose kubelet reports"));
+        return does_not_apply(format!(
+            "Machine {name} has no ready Node whose kubelet sends heartbeats"
+        ));
     }
     if let Some(namespace) = hosts::namespace(reader)? {
         let hostless = hosts::without_agent(reader, namespace, all)?;
@@ -113,7 +115,7 @@ fn replace_machine(reader: SideReader<'_>, name: &str) -> Decision<Vec<Effect>> 
     let machine = paused_machine(reader, name)?;
     if reporting_node(reader, machine)?.is_some() {
         return does_not_apply(format!(
-            "the kubelet of {} reports, so its instance runs",
+            "the kubelet of {} sends heartbeats, so its instance runs",
             machine.id()
         ));
     }
@@ -151,9 +153,9 @@ fn confirm_off(reader: SideReader<'_>, name: &str) -> Decision<Vec<Effect>> {
     match reader.management_nodes()?.iter().find(|node| node.name == name).map(|node| node.state) {
         Some(NodeState::Silent) => Ok(vec![Effect::FenceNode(name.to_owned())]),
         Some(NodeState::Off) => Ok(Vec::new()),
-        Some(_) => {
-            does_not_apply(format!("the kubelet of node {name} reports, so the node is not off"))
-        }
+        Some(_) => does_not_apply(format!(
+            "the kubelet of node {name} sends heartbeats, so the node is not off"
+        )),
         None => does_not_apply(format!("this management cluster has no node {name}")),
     }
 }

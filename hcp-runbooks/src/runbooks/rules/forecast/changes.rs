@@ -49,9 +49,9 @@ pub(super) fn check(
             reader.probe(Probe::MayHoldMachines)?;
         }
         let remedy = if reader.workloads()?.serves_api() && health(reader)?.revision.is_some() {
-            "the restore keeps them from being replaced, and creates their Nodes again; their pods restart"
+            "the restore keeps these machines from being replaced, and creates their Nodes again; their pods restart"
         } else {
-            "the restore keeps them from being replaced; afterwards, restart their kubelets"
+            "the restore keeps these machines from being replaced; afterwards, restart their kubelets"
         };
         found.risks.push(Risk::NodesNewer { nodes: every_one(&found.newer_nodes), remedy });
     }

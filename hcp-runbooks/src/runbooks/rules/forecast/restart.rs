@@ -41,7 +41,7 @@ pub(super) fn check(reader: SideReader<'_>, scope: StopScope, found: &mut Foreca
     if sees_nodes {
         found.checked("the nodes of etcd's volumes", reader.member_volumes())?;
         let lowest = pods.iter().map(|pod| pod.priority).min().unwrap_or(0);
-        let waiting = found.checked("the room on the nodes", reader.waiting_pods())?;
+        let waiting = found.checked("the free capacity on the nodes", reader.waiting_pods())?;
         let rivals = waiting.into_iter().flatten().filter(|pod| pod.priority >= lowest);
         let pods = some_of(rivals.map(|pod| &pod.name));
         found.risks.extend((!pods.is_empty()).then_some(Risk::RoomContested { pods }));

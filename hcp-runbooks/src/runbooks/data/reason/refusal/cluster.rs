@@ -77,7 +77,7 @@ subject! {
     }
     TrialFailed { side: Side, problem: String, remedy: &'static str, way: NextAction } = "trial-failed" {
         place: "Pod {namespace}/hcp-trial on the {side}",
-        problem: "the trial pod {namespace}/hcp-trial {problem}; no API was stopped for this",
+        problem: "the trial pod {namespace}/hcp-trial {problem}; the cluster's API was not stopped for this test",
         remedy: "{remedy}",
         next: [*way],
     }
@@ -90,10 +90,10 @@ subject! {
     }
     StoreUntrusted { side: Side, output: String } = "store-untrusted" {
         place: "Pod {namespace}/hcp-trial on the {side}",
-        problem: "the trial pod {namespace}/hcp-trial cannot get the backup: {output}; no API was \
-            stopped for this",
-        remedy: "etcd does not trust the store, so give its certificate authority, or send the \
-            backup through the API server",
+        problem: "the trial pod {namespace}/hcp-trial cannot get the backup: {output}; the \
+            cluster's API was not stopped for this test",
+        remedy: "etcd does not trust the store's TLS certificate, so give the store's certificate \
+            authority, or send the backup through the API server",
         next: [GiveStoreCa, DeliverThroughApiServer],
     }
 
@@ -130,7 +130,7 @@ subject! {
         place: "Secret {namespace}/etcd-signer",
         problem: "the CA in ConfigMap {namespace}/etcd-ca has not signed the certificates of etcd, \
             so a member that restarts cannot join",
-        remedy: "renew the certificates, which restarts etcd and the API servers; you may need no restore then",
+        remedy: "renew the certificates, which restarts etcd and the API servers; after that, a restore may be unnecessary",
         commands: [remedy_command("renew-etcd-certificates", cluster)],
     }
     // The condition under which a remedy is safe does not hold.

@@ -76,13 +76,13 @@ subject! {
     AddressesStay { cause: String } = "addresses-stay" {
         place: "HostedCluster {cluster} on the source",
         problem: "nodes and users would not find {cluster} after the move: {cause}",
-        remedy: "remove the cause, or state that you point DNS at the destination yourself",
+        remedy: "remove the cause, or confirm that you will point DNS at the destination yourself",
         next: [MoveAddressesByHand],
     }
     DestinationRefuses { problem: String } = "destination-refuses" {
         place: "the HyperShift operator on the destination",
-        problem: "the operator of the destination would not start {cluster}: {problem}; no API \
-            was stopped for this",
+        problem: "the operator of the destination would not start {cluster}: {problem}; the \
+            cluster's API was not stopped for this test",
         remedy: "repair the cause and try again, or undo the move; leave out the trial if only the trial cluster is \
             affected",
         next: [Undo, SkipTrial],
@@ -213,8 +213,9 @@ subject! {
     NestedCluster { side: Side, name: String } = "nested-cluster" {
         place: "HostedCluster {namespace}/{name} on the {side}",
         problem: "the move would delete namespace {namespace}, which contains HostedCluster {name}",
-        remedy: "do not delete that HostedCluster, because its operator would delete what the running cluster needs; \
-            clean up a twin on the source, or else {BY_HAND}",
+        remedy: "do not delete that HostedCluster, because its operator would delete what the \
+            running cluster needs; if it is a twin (a second cluster with the same infraID), \
+            clean it up on the source, or else {BY_HAND}",
         next: [CleanUp],
     }
 }

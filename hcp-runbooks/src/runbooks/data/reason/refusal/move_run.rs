@@ -59,8 +59,8 @@ subject! {
     }
     BaseOutdated = "base-outdated" {
         place: "StatefulSet {namespace}/etcd on the source",
-        problem: "the source has got so many writes since the first backup of this move that the \
-            destination would have lower revisions",
+        problem: "the source has received so many writes since the first backup of this move that \
+            the destination would have lower revisions",
         remedy: "undo the move, and begin again",
         next: [Undo],
     }
@@ -113,8 +113,8 @@ subject! {
     }
     ObjectContended { object: String } = "object-contended" {
         place: "{object}",
-        problem: "a controller changes {object} all the time, so that it cannot be deleted without \
-            harm",
+        problem: "a controller changes {object} continuously, so the object cannot be deleted \
+            safely",
         remedy: "stop that controller",
     }
     SavedRootDamaged { map: String, key: String, error: String } = "saved-root-damaged" {
@@ -137,7 +137,7 @@ subject! {
     }
     OutageTooLong { cause: String } = "outage-too-long" {
         place: "HostedCluster {cluster} on the destination",
-        problem: "the destination has not served within the limit for the outage: {cause}",
+        problem: "the destination has not served within the downtime limit: {cause}",
         remedy: "undo the move",
         next: [Undo],
     }

@@ -54,7 +54,7 @@ subject! {
     }
     OwnerRecreates { owner: GitOps, objects: String, command: ShellCommand } = "owner-recreates" {
         place: "HostedCluster {cluster} on the source",
-        problem: "{owner} owns {objects}, and would create a twin of the cluster on the source",
+        problem: "{owner} owns {objects}, and would create a twin of the cluster (a second cluster with the same infraID) on the source",
         remedy: "hand the cluster over: switch off its sync, run this on the source, and only then \
             take these objects out of Git or the policy, with pruning off",
         commands: [command.clone()],
@@ -89,7 +89,7 @@ subject! {
     }
     SourceRecords { time: Timestamp } = "source-records" {
         place: "the store",
-        problem: "{cluster} was backed up or recorded at {time:.0}, so its source is not off",
+        problem: "{cluster} was backed up or recorded at {time:.0}, so its old control plane is still running",
         remedy: "move the cluster, or switch the source off",
     }
     ClusterExists { is_deleted: bool } = "cluster-exists" {
@@ -124,7 +124,7 @@ subject! {
     }
     SourceRuns { time: Timestamp } = "source-runs" {
         place: "the store",
-        problem: "the old etcd of {cluster} was backed up at {time:.0}, so the source is not off",
+        problem: "the old etcd of {cluster} was backed up at {time:.0}, so the old control plane is still running",
         remedy: "undo the recovery; then move the cluster, or switch the source off and begin \
                  again",
         next: [Undo],
@@ -138,7 +138,7 @@ subject! {
     MachinesGone { machines: String } = "machines-gone" {
         place: "Namespace {namespace} on the destination",
         problem: "somebody has deleted {machines}, so the pools would create new machines",
-        remedy: "if you want new machines, go on without the old nodes",
+        remedy: "if you want new machines, continue without the old nodes",
         next: [LeaveSilentNodes],
     }
 

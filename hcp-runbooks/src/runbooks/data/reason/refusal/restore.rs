@@ -15,7 +15,7 @@ subject! {
     }
     NewestInDoubt { entry: String } = "newest-backup-in-doubt" {
         place: "the store",
-        problem: "the newest backup is in doubt: {entry}",
+        problem: "the newest backup is in doubt, because a newer entry in the store is unusable: {entry}",
         remedy: "repair or remove that entry, or name a backup",
         next: [NameBackup],
     }
@@ -73,15 +73,15 @@ subject! {
     }
     FoldDiffers { backup: String } = "fold-differs" {
         place: "the store",
-        problem: "the recording no longer gives the same file for {backup}, because the backup \
-            that it was built on is gone",
+        problem: "the point-in-time backup {backup} can no longer be rebuilt identically, because \
+            the backup that it was built on is gone",
         remedy: "undo the run, and begin again",
         next: [Undo],
     }
     NoReplicas { name: &'static str } = "no-replicas" {
         place: "{namespace}/{name}",
-        problem: "{name} in {namespace} has no replicas, so it is unknown how many it must have \
-            afterwards",
+        problem: "{name} in {namespace} has no replicas, so it is unknown how many replicas to \
+            start after the restore",
         remedy: "scale that workload up first",
     }
     RestoreUnfinished { backup: String } = "restore-unfinished" {

@@ -72,7 +72,7 @@ subject! {
     }
     Unchecked { cause: String } = "unchecked" {
         place: "HostedCluster {cluster}",
-        problem: "one check could not be made: {cause}",
+        problem: "a safety check could not be made: {cause}",
         remedy: "remove the cause, and plan again",
         next: [Wait],
     }
@@ -80,7 +80,7 @@ subject! {
     // Keys
     BadKey = "bad-key" {
         place: "the key of the run",
-        problem: "the key of a run must have 1 to 253 bytes",
+        problem: "the idempotency key of a run must have 1 to 253 bytes",
         remedy: "give a key that only this run has, such as the UID of its Job",
     }
     AnotherKey { key: String } = "another-key" {
@@ -97,8 +97,8 @@ subject! {
     }
     KeyUnreadable { lease: String } = "key-unreadable" {
         place: "Lease {lease}",
-        problem: "this key was used before, and this version cannot read its record in Lease \
-            {lease}",
+        problem: "this idempotency key was used before, and this version cannot read its record \
+            in Lease {lease}",
         remedy: "update this program, or use another key if you need a new run",
     }
 }
