@@ -185,7 +185,7 @@ impl Command {
             Self::Drill { clusters, backup, at, programs, store } => {
                 let try_out = async |(store, backup): (BackupStore, Backup)| {
                     let _bar = Bar::new(format!(
-                        "trying the backup of {}",
+                        "running a test restore of the backup of {}",
                         Printable::new(&backup.cluster)
                     ));
                     let drill = with_programs(store, programs.as_deref()).drill(&backup).await?;
@@ -257,7 +257,7 @@ async fn list_names(store: &BackupStore, output: Output) -> Result<Exit> {
     let names = store.clusters().await?;
     output.either(lines(names.iter().map(|name| Printable::new(name))), &names)?;
     if names.is_empty() {
-        note("the store has no backup under a name of one or two parts");
+        note("the store has no backup under a name of the form NAME or NAMESPACE/NAME");
     }
     Ok(Exit::Done)
 }
@@ -348,7 +348,7 @@ fn warn_of_loss(backup: &Backup) {
     let accept = ShellCommand::new("hcpctl backup accept").arg(&backup.cluster);
     if backup.is_of_copy() {
         note(format!(
-            "warning: this etcd is a copy of {cluster}, so no default chooses its backups; back it up under another name\n  \
+            "warning: this etcd is a copy of {cluster}, so no restore chooses its backups by default; back it up under another name\n  \
              hint: if this etcd is the production by now, run `{}`",
             accept.flag("--backup", backup.id())
         ));

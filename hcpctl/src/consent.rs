@@ -53,7 +53,8 @@ impl Consent {
             return Ok(true);
         }
         if !io::stdin().is_terminal() {
-            return Err(Exit::Usage.because("there is no terminal to ask; add --yes or --dry-run"));
+            return Err(Exit::Usage
+                .because("there is no terminal to ask for confirmation; add --yes or --dry-run"));
         }
         write!(io::stderr(), "Go on? [y/N] ")?;
         let answer = tokio::task::spawn_blocking(|| io::stdin().lines().next()).await?;

@@ -77,7 +77,9 @@ pub(crate) fn of_plain_restore(error: &anyhow::Error) -> Option<Vec<String>> {
     match error.downcast_ref() {
         Some(SetRestoreError::CannotStart { .. }) => return Some(Vec::new()),
         Some(SetRestoreError::SetDeleted { .. }) => {
-            return Some(vec!["to free the pods, add --cancel".to_owned()]);
+            return Some(vec![
+                "to remove the restore's finalizers from the pods, add --cancel".to_owned(),
+            ]);
         }
         _ => {}
     }
@@ -160,7 +162,7 @@ fn of_refusal(refusal: &RestoreRefusal) -> Vec<String> {
             let mut hints = vec![SAVE_SURVIVOR.to_owned(), IGNORE_SURVIVOR.to_owned()];
             if *follows_older_restore {
                 let last_good = with_switches("--at last-good --anew", &["at", "backup", "anew"]);
-                hints.push(format!("if the last restore has chosen too old data, {last_good}"));
+                hints.push(format!("if the last restore has chosen outdated data, {last_good}"));
             }
             return hints;
         }
@@ -254,7 +256,7 @@ fn hint(action: NextAction) -> Option<String> {
         NextAction::Wait => return None,
         NextAction::Undo => "to undo the run, add --undo",
         NextAction::Salvage => "to save the newest member, run `hcpctl backup salvage <CLUSTER>`",
-        NextAction::SkipTrial => "to leave out the trial, add --skip-trial",
+        NextAction::SkipTrial => "to skip the trial, add --skip-trial",
         NextAction::StopGracefully => "to keep the audit events, add --graceful-stop",
         NextAction::GiveStoreCa => "to give the CA of the store, add --ca-file FILE",
         NextAction::DeliverThroughApiServer => {
@@ -263,13 +265,13 @@ fn hint(action: NextAction) -> Option<String> {
         NextAction::GiveUpSource => "to give up the source, add --give-up-source",
         NextAction::ExpectNodes => "to expect fewer nodes, add --expect-nodes POOL=NUMBER",
         NextAction::LeaveSilentNodes => {
-            "to go on without the missing nodes, add --leave-silent-nodes"
+            "to continue without the missing nodes, add --leave-silent-nodes"
         }
         NextAction::MoveAddressesByHand => {
             "to point DNS at the destination yourself, add --addresses-by-hand"
         }
         NextAction::SkipNetworkRestart => {
-            "to go on without the restart of the OVN pods, add --skip-network-restart"
+            "to continue without restarting the OVN pods, add --skip-network-restart"
         }
         NextAction::SkipDnsRestart => "to leave external DNS alone, add --skip-dns-restart",
         NextAction::MapImage => "to choose another mirror, add --map-image OLD=NEW",

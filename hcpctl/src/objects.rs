@@ -166,7 +166,7 @@ impl History {
             show_changes(&changes, output)?;
             note(match changes.list.len() {
                 0 => "No write of a key with this prefix was found.",
-                _ => "For the state before a line, use --at with its revision minus 1.",
+                _ => "For the state before a listed write, use --at with its revision minus 1.",
             });
             return Ok(Exit::refused_unless(changes.is_complete()));
         }
@@ -190,7 +190,7 @@ impl History {
             None if changes.is_complete() => format!(
                 "No write of {selector} is recorded. Only the keys of Kubernetes were searched; for other keys, use --key-prefix."
             ),
-            None => format!("No write of {selector} was found, but some changes are missing."),
+            None => format!("No write of {selector} was found, but the recording has gaps."),
         });
         Ok(Exit::refused_unless(changes.is_complete()))
     }

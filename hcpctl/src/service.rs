@@ -65,7 +65,7 @@ impl Service {
             self.stop.cancel();
             tokio::select! {
                 () = sleep(STOP_LIMIT) => {
-                    tracing::warn!("running work is abandoned, because it has not ended in time");
+                    tracing::warn!("running work is abandoned, because it has not ended within the shutdown timeout");
                     Ok(Exit::Done)
                 }
                 () = terminations.next() => Err(Exit::Interrupted

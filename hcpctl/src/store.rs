@@ -107,8 +107,9 @@ impl Store {
             }
         }
         if moment.is_some() {
-            return Err(Exit::Usage
-                .because(format!("{file} is a file, which has only one moment; leave out --at")));
+            return Err(Exit::Usage.because(format!(
+                "{file} is a file, which holds only one point in time; leave out --at"
+            )));
         }
         let scratch = self.scratch_directory.clone().unwrap_or_else(std::env::temp_dir);
         Ok(Some(

@@ -136,7 +136,10 @@ async fn narrate(
         let is_ready = state.proved.is_some() && state.problem.is_none();
         readiness.send_modify(|protection| protection.is_ready = is_ready);
         let text = match state.problem {
-            Some(error) => format!("warning: the recording waits: {}", causes(&*error).join(": ")),
+            Some(error) => format!(
+                "warning: the recording of changes is suspended: {}",
+                causes(&*error).join(": ")
+            ),
             None => format!("recording {name}; press Ctrl-C to stop"),
         };
         if text != last {
@@ -152,7 +155,7 @@ impl Fold {
         let (store, name) = (self.store.open()?, kube.stored_name(&self.cluster)?);
         let backup = during("folding", Box::pin(store.fold(&name, self.at))).await?;
         output.either(rows(from_ref(&backup)), &backup)?;
-        note(format!("To use this fold, add --backup {}.", backup.id()));
+        note(format!("To use this point-in-time backup, add --backup {}.", backup.id()));
         Ok(Exit::Done)
     }
 }

@@ -145,7 +145,7 @@ impl Delete {
             format!("these files:\n{names}")
         };
         let left = match backups.len() {
-            0 => format!("NO usable backup of {cluster} is left then."),
+            0 => format!("NO usable backup of {cluster} is left after this deletion."),
             others => format!("Usable backups of {cluster} that stay: {others}."),
         };
         let runs = match has_unfinished_run(kube, &cluster).await {

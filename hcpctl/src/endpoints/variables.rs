@@ -61,7 +61,7 @@ impl Credentials {
             Ok(completed) if try_out(endpoints, &completed).await > access => Ok(completed),
             Ok(_) => {
                 note(
-                    "note: the credentials in ETCDCTL_* are not used, because etcd answers no better with them",
+                    "note: the credentials in ETCDCTL_* are not used, because they give no additional access",
                 );
                 Ok(given)
             }

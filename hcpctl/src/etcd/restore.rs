@@ -210,7 +210,9 @@ impl Restore {
         let set = kube.id(name)?;
         let management = kube.connect().await?;
         let subject = Subject::StatefulSet(set.to_string());
-        let plan = format!("Cancel the restore of {subject}, and free its pods.");
+        let plan = format!(
+            "Cancel the restore of {subject}, and remove the restore's finalizers from the pods."
+        );
         if self.consent.ask(&management, plan, &json!({ "cancel": true }), output).await? {
             let cancelling =
                 SetRestore::cancel_by_name(&management.client, &set.namespace, &set.name);

@@ -122,7 +122,7 @@ async fn an_unproved_history_is_named_keeps_the_last_good_backup_and_stays_bound
     assert!(list.lines().any(|line| line.starts_with(id_in(&good))));
     assert_eq!(list.matches("  etcd  ").count(), 4);
     host.wipe();
-    assert!(host.restore("", 0).contains("warning: the chosen data are not proved"));
+    assert!(host.restore("", 0).contains("warning: the chosen data may lack writes from backup"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -218,7 +218,7 @@ async fn a_restore_of_too_old_data_is_corrected() {
         host.heartbeats(has_writes.into()).await;
         host.stop().await;
         if has_writes {
-            host.hosts.run(&printed_run(&host.restore("--anew", 1), "too old data, "), 0);
+            host.hosts.run(&printed_run(&host.restore("--anew", 1), "outdated data, "), 0);
         } else {
             host.restore("--anew", 0);
         }
