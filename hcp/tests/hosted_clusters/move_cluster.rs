@@ -450,7 +450,8 @@ impl World {
         let unpaused = Arc::new(tokio::sync::Notify::new());
         let notifier = Arc::clone(&unpaused);
         let undoing = self.undo_request().choices(choices).run(move |progress| {
-            if progress.missing == Some("waiting two minutes for the nodes to report their status") {
+            if progress.missing == Some("waiting two minutes for the nodes to report their status")
+            {
                 notifier.notify_one();
             }
         });
