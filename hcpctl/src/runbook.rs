@@ -44,7 +44,7 @@ pub(crate) struct Restore {
     /// Point-in-time recovery to this recorded moment: latest, last-good, a revision, or a time such as 2026-01-31T03:00:00Z
     #[arg(long, value_name = "MOMENT", conflicts_with = "backup")]
     at: Option<Moment>,
-    /// Start a new restore in place of a restore that can neither finish nor be undone; the new restore cannot be undone
+    /// Start a new restore in place of a restore that can neither finish nor be undone; the new restore cannot be undone. With --at last-good, return to the data that a mistaken restore has discarded
     #[arg(long, conflicts_with = "undo")]
     anew: bool,
     #[command(flatten)]

@@ -159,7 +159,7 @@ impl fmt::Display for DataWarning {
             ),
             Self::LeftByRestore { began, revision } => write!(
                 f,
-                "the restore at {began:.0} has left out good data up to revision {revision}; if that was a mistake, start a new restore of the moment `last-good`"
+                "the restore at {began:.0} has left out good data up to revision {revision}; if that was a mistake, restore the moment `last-good` with the option `anew`"
             ),
             Self::RestoredDataGone { began } => write!(
                 f,

@@ -105,7 +105,7 @@ impl BackupStore {
         for earlier in same {
             match Box::pin(self.check(earlier)).await {
                 Err(error @ BackupError::Damaged { .. }) => {
-                    warn!(%error, "a stored point-in-time backup (fold) is damaged, and is not reused")
+                    warn!(%error, "a stored point-in-time backup (fold) is damaged, and is not reused");
                 }
                 checked => return checked.map(|_| earlier.clone()),
             }

@@ -35,7 +35,7 @@ impl BackupStore {
                 match self.merge(chain.id.directory(cluster), &chain, &group).await {
                     Err(error @ BackupError::Store { .. }) => return Err(error),
                     Err(error) => {
-                        warn!(%error, "could not merge these segments (files of recorded changes)")
+                        warn!(%error, "could not merge these segments (files of recorded changes)");
                     }
                     Ok(()) => {}
                 }

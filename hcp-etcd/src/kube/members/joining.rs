@@ -102,7 +102,7 @@ impl PodMembers {
                 Err(error) => return Err(failed(error)),
                 Ok(()) if step == JoinStep::Wait => {}
                 Ok(()) => {
-                    info!(%member, step = step.id(), "replacing the pod and the volume claim")
+                    info!(%member, step = step.id(), "replacing the pod and the volume claim");
                 }
             }
             sleep(POLL).await;
