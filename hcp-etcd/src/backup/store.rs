@@ -247,8 +247,9 @@ impl BackupStore {
         self
     }
 
-    /// Names the Kubernetes encryption-at-rest keys that you have saved outside the store. A backup
-    /// that needs any other key counts as incomplete. Default: none.
+    /// Names the Kubernetes encryption-at-rest keys that you have saved outside the backup store. A
+    /// backup that needs any other key is reported as incomplete, because its encrypted values
+    /// could not be read after a disaster. Default: none.
     ///
     /// Two clusters may have different keys of the same name: use a clone of the store for each
     /// cluster.
@@ -274,8 +275,9 @@ impl BackupStore {
         !self.codec.public_keys().is_empty()
     }
 
-    /// Encrypts new snapshots and attachments to these `age` public keys. The private key of any
-    /// recipient decrypts the files, also with `age -d`. Default: no encryption.
+    /// Encrypts new snapshots and attachments (extra files that are stored with a backup) to these
+    /// `age` public keys. The private key of any recipient decrypts the files, also with `age -d`.
+    /// Default: no encryption.
     #[cfg(feature = "age")]
     #[must_use]
     pub fn with_recipients(mut self, recipients: Recipients) -> Self {
@@ -283,8 +285,10 @@ impl BackupStore {
         self
     }
 
-    /// Encrypts only attachments, so that a snapshot can be restored without a private key.
-    /// Compression is not affected. By default, a store with recipients encrypts snapshots too.
+    /// Encrypts only attachments (extra files that are stored with a backup, such as Kubernetes
+    /// objects) and not the etcd snapshots, so that a snapshot can be restored without a private
+    /// key. Compression is not affected. By default, a store with
+    /// [recipients](Self::with_recipients) encrypts snapshots too.
     #[must_use]
     pub const fn with_plain_snapshots(mut self) -> Self {
         self.codec.plain_snapshots = true;
@@ -327,8 +331,8 @@ impl BackupStore {
         savable.filter(|key| !saved.contains(&&key.name)).cloned().collect()
     }
 
-    /// Creates a private directory in the [scratch directory](Self::with_scratch_directory), for
-    /// example for [`fetch`](Self::fetch).
+    /// Creates a private temporary directory in the [scratch
+    /// directory](Self::with_scratch_directory), for example for [`fetch`](Self::fetch).
     ///
     /// # Errors
     /// [`BackupError::File`] if the scratch directory cannot be written.

@@ -40,7 +40,8 @@ struct ProvedList {
 
 impl Client {
     /// Refreshes the member list and the addresses of a [discovered](Self::discover) client. Each
-    /// clone is refreshed separately. A client with a declared topology never changes.
+    /// clone is refreshed separately. A client that was created from a fixed member list with
+    /// [`new`](Self::new) never changes.
     ///
     /// Only a member list that a quorum confirms is used. A removed member stays in the topology,
     /// so that a diagnosis reports the missing member. The member is forgotten when another member

@@ -22,9 +22,10 @@ pub struct HealthCheck {
 }
 
 impl Client {
-    /// Connects to all members, runs a first health check, and returns a [`HealthCheck`] for
-    /// repeating the check. Returns `None` if the first check fails, or if the members are reached
-    /// through tunnels.
+    /// Checks that every member has a leader, has no alarm, and completes a linearizable read.
+    /// Returns a [`HealthCheck`], which keeps the connections open to repeat that check cheaply.
+    /// Returns `None` if a member fails the check, or if the members are not known to be reachable
+    /// directly, without port forwarding through the Kubernetes API server.
     pub async fn health_check(&self) -> Option<HealthCheck> {
         let (inner, route) = (&self.inner, self.inner.options.route.as_deref());
         // Nobody would answer the pings of an idle tunnel.

@@ -10,8 +10,8 @@ use crate::topology::MemberName;
 use crate::{recovery::ApiError, topology::ClusterId};
 
 impl Client {
-    /// Returns the certificate that a member presents to a new connection, in DER. Returns `None`
-    /// without TLS, and for a name that the topology lacks.
+    /// Returns the TLS server certificate that a member presents to a new connection, in DER.
+    /// Returns `None` without TLS, and if this client knows no member with that name.
     ///
     /// # Errors
     /// [`ProbeError`] if the member does not answer, or its certificate is not valid.

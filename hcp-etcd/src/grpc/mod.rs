@@ -315,8 +315,8 @@ impl Client {
 
     /// Sets the cluster's name in logs, and in the label `hosted_cluster` of all metrics. For a
     /// discovered cluster, set the name that you use in the backup store, because the cluster id
-    /// changes with each restore. Default: the topology's name, which is `etcd/CLUSTER-ID` after a
-    /// discovery.
+    /// changes with each restore. Default: the name of the client's [`Topology`], which is
+    /// `etcd/CLUSTER-ID` after a discovery.
     #[must_use]
     pub fn with_name(self, name: &str) -> Self {
         self.rebuilt(self.inner.topology.clone().with_name(name), Arc::clone(&self.inner.clock))
@@ -352,8 +352,8 @@ impl Client {
         probe::observe(&self.inner, depth).await
     }
 
-    /// Probes all members, compares their contents, and diagnoses the cluster. The result also has
-    /// the [`warnings`](Self::warnings).
+    /// Probes all members, compares their data, and returns the health of the cluster and of each
+    /// member. The result also has the [`warnings`](Self::warnings).
     ///
     /// A single diagnosis cannot detect that a cluster has lost earlier data. A
     /// [`Monitor`](crate::Monitor) can, because a monitor remembers earlier observations.

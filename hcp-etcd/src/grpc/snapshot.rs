@@ -36,7 +36,8 @@ pub struct SavedSnapshot {
 
 impl Client {
     /// Streams a snapshot to `output`, and shuts `output` down.
-    /// [`Diagnosis::snapshot_source`](crate::Diagnosis::snapshot_source) chooses the member.
+    /// [`Diagnosis::snapshot_source`](crate::Diagnosis::snapshot_source) chooses the member that
+    /// sends the snapshot.
     ///
     /// The digest is checked, and written last. After an error, `output` is incomplete, and not
     /// shut down. Keep a snapshot only if [`verify`](crate::snapshot::verify) accepts the stored

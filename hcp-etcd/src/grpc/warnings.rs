@@ -10,7 +10,8 @@ use crate::diagnosis::{Diagnosis, Warning};
 
 impl Client {
     /// Returns warnings about databases near their quota and certificates near their expiry. Pass a
-    /// diagnosis in which the members' data were compared.
+    /// diagnosis in which the members' data were compared, such as the result of
+    /// [`diagnose`](Self::diagnose).
     ///
     /// The check covers the CA, this client's certificate, and the certificate that each member
     /// serves to clients. The peer certificates between the members cannot be checked.

@@ -126,7 +126,7 @@ pub enum KubeError {
     },
     /// There are no certificates, and the `StatefulSet` does not declare plain HTTP.
     #[error(
-        "{object} does not declare plain HTTP for all its clients; give the certificates of a client"
+        "{object} does not declare plain HTTP for all its clients; give a TLS client certificate for etcd"
     )]
     #[non_exhaustive]
     NeedsCertificates {
@@ -191,7 +191,7 @@ impl HostedEtcd {
         let mut planes = set.owner_references().iter().filter(|it| it.kind == "HostedControlPlane");
         if let Some(other) = planes.find(|plane| plane.name != name) {
             let problem = format!(
-                "belongs to the hosted cluster {}, not to {name}; give each cluster a namespace and a name that differ when a dash joins them",
+                "belongs to the hosted cluster {}, not to {name}; give each cluster a unique NAMESPACE-NAME, which is the name of its control-plane namespace",
                 other.name.escape_debug()
             );
             return Err(KubeError::Unsuitable {

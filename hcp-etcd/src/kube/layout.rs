@@ -42,8 +42,8 @@ impl<'a> Layout<'a> {
             _ => ETCD,
         });
         let found = pod.containers.iter().find(|container| container.name == name);
-        let container =
-            found.ok_or_else(|| format!("has no container {name}; name the one with etcd"))?;
+        let container = found
+            .ok_or_else(|| format!("has no container {name}; name the container that runs etcd"))?;
         Ok(Self { set, spec, pod, container, sources: Arc::default() })
     }
 

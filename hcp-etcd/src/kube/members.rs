@@ -131,7 +131,7 @@ impl PodMembers {
                 .is_some_and(|pod| is_ready(&pod))
             {
                 let problem = format!(
-                    "its pod would not return before {other} is ready; repair {other} first"
+                    "the member's pod would not be created again before {other} is ready; repair {other} first"
                 );
                 return Err(ControlError::stale(action, member.clone(), problem));
             }
@@ -165,9 +165,10 @@ impl PodMembers {
             })
         };
         if job.is_some_and(|job| !has_ended(&job)) {
-            let problem = "HyperShift's own job etcd-recovery repairs this cluster, so all members are left \
-                           alone; wait until the job has finished; to leave repairs to hcp, install HyperShift \
-                           with --enable-etcd-recovery=false";
+            let problem = "HyperShift's own job etcd-recovery repairs this cluster, so all \
+                           members are left alone; wait until the job has finished; to leave \
+                           repairs to hcp (this program), install HyperShift with \
+                           --enable-etcd-recovery=false";
             return Err(ControlError::busy(ControlAction::Inspect, member.clone(), problem));
         }
         let set = self.api::<StatefulSet>().get(ETCD).await.map_err(failed)?;
@@ -256,7 +257,7 @@ impl MemberControl for PodMembers {
         if pod.is_none()
             && claim.as_ref().is_some_and(|it| it.metadata.deletion_timestamp.is_none())
         {
-            let problem = "its pod does not exist, and replacing the member's data would not help; look at the events of the StatefulSet";
+            let problem = "the member's pod does not exist, and replacing the member's data would not help; look at the events of the StatefulSet";
             return Err(ControlError::stale(ControlAction::Inspect, member.clone(), problem));
         }
         // Until its new claim exists, an interrupted replacement must go on with the old one.
@@ -294,8 +295,9 @@ impl MemberControl for PodMembers {
         let claim = self.api::<PersistentVolumeClaim>().get_opt(&self.claim_name(member)).await;
         let claim = claim.map_err(|error| failure(ControlAction::Restart, member, &error))?;
         if claim.is_some_and(|it| it.metadata.deletion_timestamp.is_some()) {
-            let problem = "somebody has deleted its volume claim, so the data would be deleted with the pod; \
-                           set the reclaim policy of the volume to Retain, then delete the pod";
+            let problem = "somebody has deleted the member's volume claim, so the data would be \
+                           deleted with the pod; set the reclaim policy of the volume to Retain, \
+                           then delete the pod";
             return Err(ControlError::new(ControlAction::Restart, member.clone(), problem));
         }
         self.check_pod_returns(member).await?;
@@ -315,8 +317,7 @@ impl MemberControl for PodMembers {
         let claim = claims.get_opt(&name).await.map_err(failed)?;
         if let Some(claim) = &claim {
             if proof.data_id() != claim.metadata.uid.as_deref() {
-                let problem =
-                    "its volume claim has been replaced meanwhile; check the status, and try again";
+                let problem = "the member's volume claim has been replaced meanwhile; check the status, and try again";
                 return Err(ControlError::stale(action, member.clone(), problem));
             }
             self.retain(claim, proof).await?;
@@ -391,8 +392,8 @@ fn obstacle(pod: &Pod, container: &str, now: Timestamp) -> Option<String> {
     {
         let node = pod.spec.as_ref().and_then(|spec| spec.node_name.as_deref()).unwrap_or_default();
         return Some(format!(
-            "its pod was deleted, and node {node} does not terminate the pod; if the node is dead, delete the \
-             Node, or taint it with node.kubernetes.io/out-of-service"
+            "the member's pod was deleted, and node {node} does not terminate the pod; if the \
+             node is dead, delete the Node, or taint it with node.kubernetes.io/out-of-service"
         ));
     }
     let status = pod.status.as_ref()?;
@@ -419,7 +420,7 @@ fn obstacle(pod: &Pod, container: &str, now: Timestamp) -> Option<String> {
     let (reason, message) = stuck.or_else(unscheduled)?;
     let message = one_line(message.unwrap_or("look at its events"));
     Some(format!(
-        "its pod cannot start, and replacing the member's data would not help: {reason}: {message}"
+        "the member's pod cannot start, and replacing the member's data would not help: {reason}: {message}"
     ))
 }
 

@@ -74,8 +74,8 @@ impl fmt::Display for RepairObstacle {
                  which members with data ignore",
             ),
             Self::Script => write!(f,
-                "a script or the image decides how a pod without data starts; replace the member \
-                 as {OTHER_LAYOUTS} describes for other layouts",
+                "a script or the container image decides how a pod without data starts; replace \
+                 the member as {OTHER_LAYOUTS} describes for other layouts",
             ),
             // Without the flag, the healthy members would not find their logs.
             Self::Setting { name } if name == "--wal-dir" => f.write_str(
@@ -85,12 +85,13 @@ impl fmt::Display for RepairObstacle {
             Self::Setting { name } => write!(
                 f,
                 "with {name}, a new pod may get an old write-ahead log, or other peers than the \
-                 member list has; remove it, and write the members and other settings into the \
-                 template"
+                 member list has; remove that setting, and write the members and other settings \
+                 into the template"
             ),
             Self::NoClaim => f.write_str(
-                "the data cannot be set aside; restore a backup into a new StatefulSet that has \
-                 --data-dir on a volume of volumeClaimTemplates",
+                "the member's old data cannot be kept on a persistent volume during a repair; \
+                 restore a backup into a new StatefulSet that has --data-dir on a volume of \
+                 volumeClaimTemplates",
             ),
             Self::FilledClaim => write!(
                 f,
@@ -103,23 +104,23 @@ impl fmt::Display for RepairObstacle {
             ),
             Self::Operator { kind } => write!(
                 f,
-                "the operator of {kind} owns it, and two repairs would undo each other; name the hosted \
-                 cluster, or see the other layouts in {OTHER_LAYOUTS}"
+                "the operator of {kind} owns this StatefulSet, and two repairs would undo each \
+                 other; name the hosted cluster, or see the other layouts in {OTHER_LAYOUTS}"
             ),
             Self::OrderedPods => write!(
                 f,
-                "a deleted pod would not return while another one is down; {RECREATE} with \
-                 podManagementPolicy Parallel"
+                "a deleted pod would not be created again while another pod is down; {RECREATE} \
+                 with podManagementPolicy Parallel"
             ),
             Self::Partition => f.write_str(
                 "a new pod may get an older template; finish the rolling update, with partition 0",
             ),
             Self::HiddenUntilReady => f.write_str(
-                "the other members would not find a new pod; give the Service of serviceName \
-                 publishNotReadyAddresses",
+                "the other members would not find a new pod; set publishNotReadyAddresses in the \
+                 Service that the StatefulSet's serviceName names",
             ),
             Self::OtherMembers => f.write_str(
-                "--initial-cluster does not name exactly its pods; correct that flag, or the number of replicas",
+                "--initial-cluster does not name exactly the StatefulSet's pods; correct that flag, or the number of replicas",
             ),
             Self::NoNode => f.write_str("no ready node would take the new pod, so the member stays as it is; add or uncordon a node that its selectors, tolerations and anti-affinity allow"),
 Self::NoVolume => f.write_str("the new volume claim would get no volume, so the member stays as it is; create an empty PersistentVolume of its storage class, on a node that can take the pod"),

@@ -166,7 +166,7 @@ pub enum SetRestoreError {
     },
     /// Admission or a quota denies the helper pods.
     #[error(
-        "the API server denies a helper pod: {answer}; make room for one more pod for each member, or exempt the helpers from that policy"
+        "the API server denies a helper pod of the restore: {answer}; make room for one more pod for each member, or exempt the helper pods from that policy"
     )]
     #[non_exhaustive]
     HelperDenied {
@@ -331,7 +331,7 @@ impl SetRestore {
             .find(|(it, _)| named.as_ref().is_none_or(|name| it.member == *name));
         let (Survivor { member, .. }, id) = newest.ok_or_else(|| {
             SetRestoreError::Stalled(
-                "no member answers; copy member/snap/db from a volume, and import that file"
+                "no member answers; copy member/snap/db from a volume, and import that file as a backup"
                     .to_owned(),
             )
         })?;

@@ -66,10 +66,12 @@ pub trait LogbookStore: fmt::Debug + Send + Sync {
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum LogbookError {
     /// Another replica has changed the logbook since it was read.
-    #[error("another replica has changed the repair logbook; read the logbook again")]
+    #[error(
+        "another replica of this program has changed the repair logbook (the stored repair history and lock); read the logbook again"
+    )]
     Conflict,
     /// The store failed.
-    #[error("the repair logbook cannot be used: {0}")]
+    #[error("the repair logbook (the stored repair history and lock) cannot be used: {0}")]
     Failed(String),
 }
 
@@ -159,7 +161,7 @@ pub(super) async fn in_time<T>(
 ) -> Result<T, LogbookError> {
     let answer = tokio::time::timeout(PATIENCE, answer).await;
     answer.unwrap_or_else(|_| {
-        let problem = format!("its store did not answer within {PATIENCE:?}");
+        let problem = format!("the logbook's storage did not answer within {PATIENCE:?}");
         Err(LogbookError::unavailable(problem))
     })
 }

@@ -156,11 +156,11 @@ pub enum RecoveryError {
     },
     /// Too many other clusters replace members now ([`Executor::with_permits`](super::Executor::with_permits)).
     #[error(
-        "waits, because many other clusters are replacing members now: look for a common cause, such as their storage"
+        "the repair waits, because many other clusters are replacing members now: look for a common cause, such as their storage"
     )]
     TooManyReplacements,
     /// Another replica acts on this cluster.
-    #[error("replica {replica} holds the repair lock until {until}")]
+    #[error("the program's replica {replica} holds the repair lock until {until}")]
     AnotherActs {
         /// The other replica.
         replica: String,

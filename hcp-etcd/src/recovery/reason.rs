@@ -339,7 +339,7 @@ impl fmt::Display for Reason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::AllHealthy { tolerance } => {
-                write!(f, "all members are healthy, {tolerance} may fail")
+                write!(f, "all members are healthy, {tolerance} may fail without an outage")
             }
             Self::MemberFailed { member, state } => write!(f, "{member} is {state}"),
             Self::Grace { member, state, until } => {
@@ -347,24 +347,24 @@ impl fmt::Display for Reason {
             }
             Self::QuorumWithout { member, healthy, voters, quorum } => write!(
                 f,
-                "without {member} {healthy} of {voters} voters are healthy, quorum {quorum}"
+                "without {member} {healthy} of {voters} voters are healthy, and the quorum is {quorum}"
             ),
             Self::NoQuorumWithout { member, healthy, voters, quorum } => write!(
                 f,
-                "without {member} only {healthy} of {voters} voters are healthy, quorum {quorum}: \
-                 repair the others first"
+                "without {member} only {healthy} of {voters} voters are healthy, and the quorum \
+                 is {quorum}: repair the other members first"
             ),
             Self::UnseenVoters { healthy, quorum } => write!(
                 f,
                 "there is a quorum of {quorum}, but only {healthy} of its members can be reached: \
-                 check the network from here to the others"
+                 check the network from this program to the other members"
             ),
             Self::QuorumLost { since } => {
                 write!(f, "no linearizable read has succeeded since {}", whole_seconds(*since))
             }
             Self::DataLostBeyondQuorum { intact, voters, quorum } => write!(
                 f,
-                "only {intact} of {voters} voters have their data, quorum {quorum}: \
+                "only {intact} of {voters} voters have their data, and the quorum is {quorum}: \
                  restore all members from one snapshot{}",
                 if *intact == 0 {
                     ""
@@ -390,20 +390,22 @@ impl fmt::Display for Reason {
             ),
             Self::SameMember { member, other } => write!(
                 f,
-                "{member} and {other} answer as one and the same member: correct their client URLs, or, if one of them \
-                 runs on a copy of the other's data, stop that one at once"
+                "{member} and {other} answer as one and the same member: correct their client \
+                 URLs, or, if one of them runs on a copy of the other's data, stop that member at \
+                 once"
             ),
             Self::HistoryLost { how: how @ LostHistory::Overwritten } => {
-                write!(f, "{how}: restore a backup, or check the data and accept the cluster as it is")
+                write!(f, "{how}: restore a backup, or check the data and accept the cluster as it is (its current data then counts as correct)")
             }
             Self::HistoryLost { how } => write!(
                 f,
-                "{how}: keep every data directory; if this is an intended restore, accept the cluster as it is"
+                "{how}: keep every data directory; if this is an intended restore, accept the cluster as it is (its current data then counts as correct)"
             ),
             Self::HoldsMore { member } => write!(
                 f,
-                "the data of {member} may hold something that the cluster lacks: inspect these data. If you do \
-                 not need them, accept the cluster as it is, or delete the set-aside data by hand"
+                "the data of {member} may hold something that the cluster lacks: inspect these \
+                 data. If you do not need them, accept the cluster as it is, or delete the \
+                 member's old data, which a repair has kept, by hand"
             ),
             Self::NeverSeen { member } => write!(
                 f,
@@ -417,14 +419,16 @@ impl fmt::Display for Reason {
             ),
             Self::UndeclaredMember { member, id: Some(id) } => write!(
                 f,
-                "member {member} is not in the topology: add the member to the topology. Only if it is a \
-                 leftover that no longer runs, `etcdctl member remove {id}`, which takes a quorum: without one, \
-                 start that member or the failed ones, or restore all members from one snapshot"
+                "member {member} is not in the topology (the members that this program was \
+                 given): add the member to the topology. Only if it is a leftover that no longer \
+                 runs, `etcdctl member remove {id}`, which takes a quorum: without one, start \
+                 that member or the failed ones, or restore all members from one snapshot"
             ),
             Self::UndeclaredMember { member, id: None } => write!(
                 f,
-                "another member answers at the client URL of {member}: correct the topology, or, if {member} runs on the \
-                 data of the other, stop it at once"
+                "another member answers at the client URL of {member}: correct the topology (the \
+                 members that this program was given), or, if {member} runs on the data of the \
+                 other, stop it at once"
             ),
             Self::FaultIsOurs { member, kind: Some(kind) } => {
                 write!(f, "{member} cannot be asked: {kind}; {}. The member is left alone", kind.remedy())
@@ -441,13 +445,14 @@ impl fmt::Display for Reason {
                  at its log, and restart it by hand if it hangs"
             ),
             Self::NoSupervisor { member } => {
-                write!(f, "the supervisor reports no state for {member}: check the supervisor")
+                write!(f, "the supervisor reports no state for {member}: check the supervisor (whatever starts and stops the member, such as Kubernetes or systemd)")
             }
             Self::SupervisorMistaken { member } => write!(
                 f,
-                "{member} serves, but the supervisor says that it does not run, or has no data: make sure that the \
-                 supervisor looks at the right process and directory. If the data were deleted, they are lost when the \
-                 member ends: save a snapshot now"
+                "{member} serves, but the supervisor (whatever starts and stops the member) says \
+                 that it does not run, or has no data: make sure that the supervisor looks at the \
+                 right process and directory. If the data were deleted, they are lost when the \
+                 member stops: save a snapshot now"
             ),
             Self::KeepsExiting { member, cause: ExitCause::DiskFull, .. } => write!(
                 f,
@@ -458,13 +463,13 @@ impl fmt::Display for Reason {
                 "{member} exited {} ({cause}), and replacing its data may not help: read its log", counted(exits, "time")
             ),
             Self::NotStarted { member } => {
-                write!(f, "{member} does not run: check its volume, and what its supervisor says")
+                write!(f, "{member} does not run: check its volume, and what its supervisor (such as Kubernetes or systemd) reports")
             }
             Self::ReplacedTooOften { member, times } => write!(
                 f,
                 "{member} was replaced {times} times within six hours and failed again: find the cause"
             ),
-            Self::AnotherJoins { member } => write!(f, "{member} is joining; one member at a time"),
+            Self::AnotherJoins { member } => write!(f, "{member} is joining; repairs add only one member at a time"),
             Self::MakesWay { member, other } => {
                 write!(f, "{member} cannot be started, so {other} is repaired first")
             }
@@ -492,8 +497,8 @@ impl fmt::Display for Reason {
                 )
             }
             Self::CorruptAlarmUnexplained => f.write_str(
-                "alarm CORRUPT, and no member is shown to differ: compare hashes again; \
-                 if they agree, `etcdctl alarm disarm`",
+                "etcd has the alarm CORRUPT, but no member was found to have different data: \
+                 compare hashes again; if they agree, `etcdctl alarm disarm`",
             ),
             Self::ReadsFail { member } => write!(
                 f,
@@ -529,8 +534,9 @@ impl fmt::Display for Reason {
             Self::NoSuchMember { member } => write!(f, "there is no member {member}"),
             Self::IsLeader { member } => write!(f, "{member} is the leader: move leadership to another member first"),
             Self::QuotaTooSmall => f.write_str(
-                "alarm NOSPACE stays, because the current values fill more than 90 % of the quota, \
-                 or the quota is unknown: delete keys, or raise --quota-backend-bytes, and try again",
+                "alarm NOSPACE stays, because the current keys and values fill more than 90 % of \
+                 the quota, or the quota is unknown: delete keys, or raise --quota-backend-bytes, \
+                 and try again",
             ),
         }
     }

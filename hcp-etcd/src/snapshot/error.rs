@@ -131,7 +131,7 @@ impl SnapshotError {
                  healthy member"
             }
             Self::Damaged { rule: Rule::BigEndian, .. } => {
-                "the file may be intact; use etcdctl and etcdutl on a machine of that kind"
+                "the file may be intact; use etcdctl and etcdutl on a machine with that byte order"
             }
             Self::DigestMismatch { .. } => {
                 "do not restore from this file: it changed after the member sent it; fetch it \
@@ -140,15 +140,15 @@ impl SnapshotError {
             }
             Self::Damaged { .. } => {
                 "do not restore from this file; take a new snapshot from another healthy member, \
-                 and compare the members' HashKV: the member this one came from may have a damaged \
-                 database"
+                 and compare the members' HashKV: the member that sent this snapshot may have a \
+                 damaged database"
             }
             Self::AlreadyExists { .. } => {
                 "choose another name, or move the existing file away first"
             }
             Self::Busy { .. } => "wait for the other writer to finish, or choose another name",
             Self::StreamBroken { .. } | Self::StreamCut { .. } => {
-                "take a new snapshot from a healthy member; nothing was kept of this one"
+                "take a new snapshot from a healthy member; nothing was kept of this snapshot"
             }
         }
     }
@@ -220,10 +220,10 @@ impl fmt::Display for Place {
 #[non_exhaustive]
 pub enum Rule {
     /// Page 0 or page 1 must have the magic number, version 2 and a correct FNV-1a checksum.
-    #[error("neither meta page is valid")]
+    #[error("neither bbolt meta page of the database is valid")]
     MetaInvalid,
     /// The page size must be a power of two between 1 KiB and 16 MiB, and must fit the place of the meta page.
-    #[error("page size {size} is not possible here")]
+    #[error("the database's page size {size} is not possible here")]
     PageSize {
         /// The page size in the meta page, in bytes.
         size: u32,
@@ -247,16 +247,16 @@ pub enum Rule {
         overflow: u32,
     },
     /// Every page must have exactly one parent.
-    #[error("page is referenced more than once")]
+    #[error("a database page is referenced more than once")]
     PageReferencedTwice,
     /// The header of a page must contain the page's id.
-    #[error("page says that it is page {found}")]
+    #[error("a database page says that it is page {found}")]
     PageIdMismatch {
         /// The id in the header.
         found: u64,
     },
     /// Trees must consist of branch and leaf pages, and inline buckets of one leaf page. The freelist has its own type.
-    #[error("page has the wrong type, flags {flags:#06x}")]
+    #[error("a database page has the wrong type, flags {flags:#06x}")]
     PageType {
         /// The flags in the header.
         flags: u16,
@@ -268,22 +268,22 @@ pub enum Rule {
     #[error("leaf page without elements")]
     LeafEmpty,
     /// The depth of a tree is limited. No valid tree reaches the limit.
-    #[error("tree is more than {limit} levels deep")]
+    #[error("the database's B+tree is more than {limit} levels deep")]
     TreeTooDeep {
         /// The limit.
         limit: usize,
     },
     /// The element table must fit into the page.
-    #[error("{count} elements do not fit in the page")]
+    #[error("{count} elements do not fit in the database page")]
     ElementTable {
         /// The count in the header.
         count: u16,
     },
     /// Keys and values must be inside the page that lists them.
-    #[error("element reaches outside its page")]
+    #[error("a database element reaches outside its page")]
     ElementOutOfBounds,
     /// Keys and values must be in order, and must not overlap.
-    #[error("element overlaps the one before it")]
+    #[error("a database element overlaps the element before it")]
     ElementOverlap,
     /// Every leaf element of the root must be a bucket, and no other element may be one.
     #[error("element flags {flags:#x} do not belong here: etcd keeps one level of buckets")]
@@ -298,10 +298,10 @@ pub enum Rule {
         size: u32,
     },
     /// Within a page, each key must be greater than the one before it.
-    #[error("key is not above the one before it")]
+    #[error("key is not above the one before it, so the database's keys are out of order")]
     KeyOrder,
     /// Keys must be within the bounds that the parent page sets.
-    #[error("key is outside the bounds set by the parent page")]
+    #[error("a database key is outside the bounds set by the parent page")]
     KeyOutsideParent,
     /// The value of a bucket must start with a 16-byte header. In an inline bucket, a page must follow.
     #[error("bucket header of {size} bytes")]
@@ -333,7 +333,7 @@ pub enum Rule {
         found: u64,
     },
     /// Entries of bucket `members` must be etcd's JSON, with the member's id in hexadecimal as the key.
-    #[error("member entry does not decode")]
+    #[error("a member entry of the database cannot be decoded")]
     MemberMalformed,
     /// The number of members is limited, to keep the report small. No cluster reaches the limit.
     #[error("more than {limit} members")]

@@ -27,8 +27,8 @@ pub enum RestoreError {
     },
     /// Only a minority of the cluster should be restored. The others would still have the quorum, with other data.
     #[error(
-        "{} would go on without the restored data; restore all members together, or, if those are gone for good, give \
-         the restored ones new names",
+        "{} would go on without the restored data; restore all members together, or, if those \
+         members are gone for good, give the restored members new names",
         .others.join(" and ")
     )]
     Minority {
@@ -54,8 +54,9 @@ pub enum RestoreError {
     },
     /// The member keeps its log in another directory.
     #[error(
-        "etcd with the data in {} keeps its log elsewhere (--wal-dir), and would write that log over the restored data; \
-         name the directory of the log in a restore on this host; or rename the directory `member`, and start etcd without --wal-dir",
+        "etcd with the data in {} keeps its write-ahead log elsewhere (--wal-dir), and would \
+         write that log over the restored data; name the directory of the log in a restore on \
+         this host; or rename the directory `member`, and start etcd without --wal-dir",
         .data_dir.display()
     )]
     LogElsewhere {

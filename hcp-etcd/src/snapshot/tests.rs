@@ -355,7 +355,7 @@ fn errors_name_file_place_rule_and_remedy() {
     .unwrap_err();
     assert_eq!(
         error.to_string(),
-        "test.db: byte 16384, page 4, bucket \"key\": page has the wrong type, flags 0x0004"
+        "test.db: byte 16384, page 4, bucket \"key\": a database page has the wrong type, flags 0x0004"
     );
     assert!(error.wants_new_snapshot() && error.remedy().contains("another healthy member"));
     let fault = Fault::at(1, None, Rule::KeyOrder).in_bucket(&[b'\n'; 5000]);

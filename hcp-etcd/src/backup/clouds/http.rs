@@ -71,7 +71,7 @@ impl Http {
             let load = move || match trusting(bundle.as_deref()) {
                 Ok(tls) => Ok(Arc::new(Connections::new(tls, route.clone()))),
                 Err(problem) => Err(BackupError::Config(format!(
-                    "{problem}, or set `tls` in the store's configuration"
+                    "{problem}, or set `tls` in the backup store's configuration"
                 ))),
             };
             Reloading::load("the CA of the store", file, load)?
@@ -100,7 +100,11 @@ impl Http {
                 }
                 () = silence(&sent, patience) => {}
             }
-            warn!(host = server.host(), ?patience, "a connection to the store transfers no data");
+            warn!(
+                host = server.host(),
+                ?patience,
+                "a connection to the backup store transfers no data"
+            );
             // A firewall that has forgotten this connection has forgotten the idle ones, too.
             *client() = pool(&connections.connector);
         }
@@ -182,7 +186,7 @@ fn causes<'a>(error: &'a (dyn Error + 'static)) -> impl Iterator<Item = &'a (dyn
 
 fn trusting(bundle: Option<&str>) -> Result<ClientConfig, String> {
     let provider =
-        CryptoProvider::get_default().ok_or("no crypto provider is installed; install one")?;
+        CryptoProvider::get_default().ok_or("no crypto provider is installed; install a default rustls `CryptoProvider` before you open the backup store")?;
     let trusted = match bundle {
         None => {
             let found = rustls_native_certs::load_native_certs();

@@ -102,7 +102,7 @@ impl fmt::Display for MassDeletion {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "most of the {} keys were deleted after revision {}; the moment `last-good` has the newest stored data from before this mass deletion",
+            "most of the {} keys were deleted after revision {}; the restore point `last-good` has the newest stored data from before this mass deletion",
             self.keys, self.revision
         )
     }

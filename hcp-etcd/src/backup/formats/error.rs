@@ -36,7 +36,7 @@ pub enum BackupError {
     Config(String),
     /// The store refused a request, or did not answer.
     #[error(
-        "cannot {action} {object}: {reason}; check that the store can be reached and has space, and that you have permission"
+        "cannot {action} {object}: {reason}; check that the backup store can be reached and has space, and that you have permission"
     )]
     Store {
         /// The request, as a verb.
@@ -74,7 +74,7 @@ pub enum BackupError {
         problem: String,
     },
     /// There is already a backup for the same time.
-    #[error("{object} already exists in the store; list the backups to check it")]
+    #[error("{object} already exists in the backup store; list the backups to check it")]
     AlreadyTaken {
         /// The manifest of the other backup.
         object: String,
@@ -111,7 +111,7 @@ pub enum BackupError {
     #[error(
         "{object} is encrypted to {}, but {}; give the store the matching private key",
         keys(recipients),
-        if offered.is_empty() { "no identity was given".to_owned() } else { format!("the given identity is that of {}", keys(offered)) }
+        if offered.is_empty() { "no private key (age identity) was given".to_owned() } else { format!("the given private key (age identity) belongs to {}", keys(offered)) }
     )]
     #[non_exhaustive]
     Key {
@@ -123,9 +123,7 @@ pub enum BackupError {
         offered: Vec<String>,
     },
     /// The destination of a copy has failed.
-    #[error(
-        "cannot write the copy of {object}; check that its destination is there, and has space"
-    )]
+    #[error("cannot write the copy of {object}; check that its destination exists, and has space")]
     #[non_exhaustive]
     Output {
         /// The file in the store.
@@ -134,7 +132,9 @@ pub enum BackupError {
         source: io::Error,
     },
     /// A scheduled backup has its snapshot, but no attachment.
-    #[error("the snapshot of {cluster} is stored, but its attachment could not be made")]
+    #[error(
+        "the snapshot of {cluster} is stored, but its attachment could not be made (the attachment is the extra file beside the snapshot, such as the cluster's Kubernetes objects)"
+    )]
     #[non_exhaustive]
     Attachment {
         /// The cluster.
@@ -188,7 +188,7 @@ pub enum BackupError {
         problem: &'static str,
     },
     /// A time stands for two states, because the clock of the recorder has stepped back.
-    #[error("{time} occurred twice, because the recorder's clock stepped back; name a revision{}", nearest(*proved_before, *proved_after))]
+    #[error("{time} occurred twice, because the recorder's clock stepped back; name a revision instead of a time{}", nearest(*proved_before, *proved_after))]
     #[non_exhaustive]
     RepeatedTime {
         /// The time.
@@ -199,14 +199,14 @@ pub enum BackupError {
         proved_after: Option<Timestamp>,
     },
     /// Two recordings under one name have different data for the same time.
-    #[error("{} and {} have different data for the same time, so two clusters have one name, or a clock was wrong; move the wrong cluster's folder out of the store", folders[0].escape_debug(), folders[1].escape_debug())]
+    #[error("{} and {} have different data for the same time, so two clusters have one name, or a system clock was wrong; move the wrong cluster's folder out of the store", folders[0].escape_debug(), folders[1].escape_debug())]
     #[non_exhaustive]
     TwoClusters {
         /// The folders of their segments.
         folders: [String; 2],
     },
     /// A recorder does not begin, because another cluster is being recorded under its name.
-    #[error("another cluster is being recorded into {}; give each cluster its own name in the store", folder.escape_debug())]
+    #[error("another cluster is being recorded into the continuous backup folder {}; give each cluster its own name in the store", folder.escape_debug())]
     #[non_exhaustive]
     NameInUse {
         /// The folder of that recording.
@@ -219,7 +219,9 @@ pub enum BackupError {
     #[non_exhaustive]
     EncryptionRequired,
     /// The newest data in the store are from after a loss, so the caller must choose the data.
-    #[error("{0}; choose a backup or a moment from before the loss, or accept the loss")]
+    #[error(
+        "{0}; choose a backup or a point in time from before the loss, or accept the loss to use the newest data anyway"
+    )]
     DataLost(Box<Loss>),
     /// A restore does not begin, or cannot go on with these arguments.
     #[error(transparent)]
@@ -352,9 +354,11 @@ fn keys(keys: &[String]) -> String {
 fn nearest(before: Option<Timestamp>, after: Option<Timestamp>) -> String {
     match (before, after) {
         (Some(before), Some(after)) => {
-            format!("; the nearest proved times are {before} and {after}")
+            format!("; the nearest times with a known revision are {before} and {after}")
         }
-        (Some(time), None) | (None, Some(time)) => format!("; the nearest proved time is {time}"),
+        (Some(time), None) | (None, Some(time)) => {
+            format!("; the nearest time with a known revision is {time}")
+        }
         (None, None) => String::new(),
     }
 }

@@ -60,7 +60,7 @@ impl fmt::Display for Checked {
 impl fmt::Display for Unchecked {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::Decryption => "that your private key opens it",
+            Self::Decryption => "that your private key decrypts the backup",
             Self::Signature => "who has written it",
         })
     }
@@ -69,7 +69,9 @@ impl fmt::Display for Unchecked {
 impl fmt::Display for Weakening {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::Unencrypted => "other backups are encrypted, but a new one will be PLAIN",
+            Self::Unencrypted => {
+                "other backups are encrypted, but a new one will be PLAIN (unencrypted)"
+            }
             Self::Unsigned => "other backups are signed, but a new one will be UNSIGNED",
         })
     }
@@ -81,6 +83,6 @@ impl fmt::Display for StoreTrial {
         if self.refuses_overwrites {
             return Ok(());
         }
-        f.write_str(", but it ignores If-None-Match, so two replicas take each backup twice; run one replica, or update the server")
+        f.write_str(", but it ignores If-None-Match, so two replicas of this program take each backup twice; run one replica, or update the server")
     }
 }

@@ -112,7 +112,7 @@ pub enum ImportProblem {
     )]
     BrokenTar(io::Error),
     /// The file may be intact, but a machine with another byte order has written it.
-    #[error("{0}; restore it with etcdutl on a machine of that kind")]
+    #[error("{0}; restore it with etcdutl on a machine with that byte order")]
     Unsupported(Box<SnapshotError>),
 }
 
@@ -135,7 +135,7 @@ impl ImportedKind {
             Self::Snapshot => ("snapshot", "digest and structure checked"),
             Self::RawDatabase => (
                 "raw database",
-                "structure checked, but it has no digest, and can lack writes that are only in the WAL",
+                "structure checked, but the file has no digest, and can lack writes that are only in the WAL",
             ),
         }
     }

@@ -123,9 +123,9 @@ impl fmt::Display for Flawed {
                 write!(f, "has format {format}, which only a newer version of this program reads")
             }
             Flaw::SnapshotLost => f.write_str("names a snapshot that is missing or truncated"),
-            Flaw::AttachmentLost => f.write_str("has lost its attachment, so it holds only etcd"),
+            Flaw::AttachmentLost => f.write_str("has lost its attachment, so it holds only etcd data, and no other saved objects"),
             Flaw::ManifestLost => f.write_str(
-                "is missing beside its snapshot; it was deleted, or its writer was killed",
+                "is missing beside its snapshot; it was deleted, or the process that wrote the backup was killed",
             ),
             Flaw::Unsigned => f.write_str(Flaw::UNSIGNED),
             Flaw::WrongSignature => f.write_str(Flaw::WRONG_SIGNATURE),

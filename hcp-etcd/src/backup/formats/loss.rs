@@ -105,7 +105,7 @@ impl fmt::Display for Loss {
                 deletion.keys, deletion.revision
             )?;
         } else if self.is_recorded {
-            f.write_str(", and a recording has the later changes")?;
+            f.write_str(", and the continuous backup has the later changes")?;
         }
         Ok(())
     }

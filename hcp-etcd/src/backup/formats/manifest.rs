@@ -395,7 +395,7 @@ impl fmt::Display for Backup {
             (None, None) => {}
         }
         if self.is_of_copy() {
-            f.write_str("\n  note: this backup is of a copy of the original etcd, so no restore chooses it by default")?;
+            f.write_str("\n  note: this backup is of a copy of the original etcd (a restored cluster that runs beside the original), so no restore chooses it by default")?;
         }
         if let Some(loss) = self.open_loss() {
             write!(f, "\n  WARNING: taken after a loss: {loss}")?;
@@ -420,6 +420,6 @@ impl fmt::Display for Backup {
         self.unsaved_keys.iter().try_for_each(|key| {
             write!(f, " {} ({})", key.name.escape_debug(), key.provider.escape_debug())
         })?;
-        f.write_str("; save the key outside the backup store, and name it as a saved key")
+        f.write_str("; save the key outside the backup store, and name it as a saved key in the backup settings")
     }
 }

@@ -89,9 +89,9 @@ impl fmt::Display for UnprovedSeam {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "the recording was resumed after revision {} WITHOUT PROOF of the same history; if \
-             etcd was restored then, a point-in-time restore across that revision gives wrong \
-             data",
+            "the continuous backup was resumed after revision {} WITHOUT PROOF that etcd still \
+             had the same history; if etcd was restored then, a point-in-time restore across that \
+             revision gives wrong data",
             self.revision
         )
     }
@@ -129,11 +129,11 @@ impl fmt::Display for Unusable {
             ),
             Self::Unreadable(path) => (
                 path,
-                "cannot be read, so the order of the recorded time ranges is unknown; name a revision",
+                "cannot be read, so the order of the recorded time ranges is unknown; name a revision instead of a time",
             ),
             Self::NoBackup(path) => (
                 path,
-                "has segments without a usable backup; if the folder was renamed, or a backup was moved, undo that change",
+                "has segments without a usable backup to apply them to (segments are files of recorded changes); if the folder was renamed, or a backup was moved, undo that change",
             ),
         };
         write!(f, "{} {problem}", path.escape_debug())
@@ -174,7 +174,7 @@ impl Folded {
         let damaged = self.damaged_bases.iter().map(|id| unused(id, "is DAMAGED"));
         let foreign = self.foreign_bases.iter().map(|id| unused(id, "has ANOTHER HISTORY"));
         let seams = self.unproved_seams.iter().flatten().map(ToString::to_string);
-        let old = "an older version has built this point-in-time backup (fold) without checking its history; fold again";
+        let old = "an older version of this program has built this point-in-time backup (fold) without checking its history; build that backup again";
         let old = self.unproved_seams.is_none().then(|| old.to_owned());
         damaged.chain(foreign).chain(seams).chain(old).collect()
     }
@@ -214,7 +214,7 @@ impl fmt::Display for Span {
             "recorded from {from:.3} to {until:.3}: revisions {first_revision} to {last_revision}"
         )?;
         if self.breaks_off {
-            f.write_str("; the next segment is MISSING")?;
+            f.write_str("; the next segment is MISSING (a segment is a file of recorded changes)")?;
         }
         Ok(())
     }
@@ -227,9 +227,9 @@ impl fmt::Display for Folded {
             Some(revision) => {
                 write!(f, "the data up to revision {revision} match a hash from etcd")?;
             }
-            None => f.write_str("etcd has reported no hash since that backup")?,
+            None => f.write_str("etcd has reported no hash since that backup, so the data could not be compared with etcd")?,
         }
-        f.write_str("; no later revision is missing, and each segment has the right checksum")?;
+        f.write_str("; no later revision is missing, and each file of recorded changes has the right checksum")?;
         self.warnings().iter().try_for_each(|warning| write!(f, "; {warning}"))
     }
 }

@@ -22,9 +22,13 @@ pub struct Survivor {
 #[non_exhaustive]
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum RestoreRefusal {
-    /// A member has newer data than the store.
+    /// A member has newer data than the backup store. Back up that member with
+    /// [`HostRestore::save_survivor`](crate::backup::HostRestore::save_survivor) and restore that
+    /// backup, or set
+    /// [`RestoreRequest::ignore_survivor`](crate::backup::RestoreRequest::ignore_survivor) to
+    /// restore without the newer data.
     #[error(
-        "{survivor}, and the store ends at revision {revision}; back up the surviving member and restore that backup, or choose to ignore its newer data{}", if *is_proved { "" } else { "; that member's data MAY LACK writes that the store has, so compare the numbers of keys" }
+        "{survivor}, and the backup store ends at revision {revision}; back up the surviving member and restore that backup, or choose to ignore its newer data{}", if *is_proved { "" } else { "; that member's data MAY LACK writes that the store has, so compare the numbers of keys" }
     )]
     #[non_exhaustive]
     Survivor {
@@ -47,14 +51,14 @@ pub enum RestoreRefusal {
         revision: u64,
     },
     /// The caller has named a run whose data etcd has used on this host.
-    #[error("the restore run {} is over, because etcd has used its data; to restore again, name no run on the first host", run.escape_debug())]
+    #[error("the restore run {} is over, because etcd has used its data; to restore again, give no run id on the first host", run.escape_debug())]
     #[non_exhaustive]
     RunIsOver {
         /// The id of the run.
         run: String,
     },
     /// The caller has named a run that would lower the revision of this member.
-    #[error("this member has data from after the run {}, so clients would miss changes; begin a new restore on this host, and name its run on all other hosts", run.escape_debug())]
+    #[error("this member has data from after the restore run {}, so clients would miss changes; begin a new restore on this host, and give the new run id on all other hosts", run.escape_debug())]
     #[non_exhaustive]
     RunIsOlder {
         /// The id of the run.
@@ -70,7 +74,7 @@ pub enum RestoreRefusal {
         found: PathBuf,
     },
     /// An unfinished restore has other data or members.
-    #[error("a restore of {} to the members {members} is unfinished since {began:.0}, and this one would not form a cluster with it; repeat its arguments, or start a new restore", data.escape_debug())]
+    #[error("a restore of {} to the members {members} is unfinished since {began:.0}, and this restore would not form a cluster with those members; repeat the arguments of the unfinished restore, or start a new restore", data.escape_debug())]
     #[non_exhaustive]
     OtherRestore {
         /// The start of that restore.
@@ -82,7 +86,7 @@ pub enum RestoreRefusal {
     },
     /// The files of an unfinished restore give another snapshot by now.
     #[error(
-        "the store no longer has the snapshot of the restore that began at {began:.0}; start a new restore"
+        "the backup store no longer has the snapshot of the restore that began at {began:.0}; start a new restore"
     )]
     #[non_exhaustive]
     DataChanged {
@@ -99,7 +103,7 @@ pub enum RestoreRefusal {
         began: Timestamp,
     },
     /// The id of a run does not fit the data or the members on this host.
-    #[error("this host has other data or members than the host that printed the run {}, so they would not form a cluster; give all hosts the same files and arguments", run.escape_debug())]
+    #[error("this host has other data or members than the host that printed the restore run id {}, so they would not form a cluster; give all hosts the same files and arguments", run.escape_debug())]
     #[non_exhaustive]
     OtherRun {
         /// The id.
@@ -124,7 +128,7 @@ pub enum RestoreRefusal {
         serving: Vec<String>,
     },
     /// A copy would replace data that may belong to a member of the production.
-    #[error("{} has the data of an etcd that is not a copy, perhaps the production etcd; give the copy an empty directory, or move these data away", data_dir.display())]
+    #[error("{} has the data of an etcd that is not a copy (a second cluster that was restored beside the original), perhaps the production etcd; give the copy an empty directory, or move these data away", data_dir.display())]
     #[non_exhaustive]
     CopyOverOriginal {
         /// The data directory.
@@ -132,7 +136,7 @@ pub enum RestoreRefusal {
     },
     /// Another etcd accepts connections at the peer URL that a member of the copy would get.
     #[error(
-        "another etcd answers at the peer URL that {member} would get in the copy; give the copy a free address, or stop the earlier copy"
+        "another etcd answers at the peer URL that {member} would get in the restored copy of the cluster; give the copy a free address, or stop the earlier copy"
     )]
     #[non_exhaustive]
     CopyAddressInUse {
@@ -141,7 +145,7 @@ pub enum RestoreRefusal {
     },
     /// Two clusters are backed up under one name, and the copy has newer data than the original.
     #[error(
-        "two etcd clusters are backed up under this name, and the store cannot tell which is the production: the original has the backup {} and data up to {original_time:.0}; a copy at other addresses has the backup {} from {copy_time:.0}; accept the branch of the production, or name a backup",
+        "two etcd clusters are backed up under this name, and the store cannot tell which is the production cluster: the original has the backup {} and data up to {original_time:.0}; a copy at other addresses has the backup {} from {copy_time:.0}; to declare which backups are the right ones, accept the branch of the production, or name a backup",
         original.escape_debug(), copy.escape_debug()
     )]
     #[non_exhaustive]
@@ -156,7 +160,7 @@ pub enum RestoreRefusal {
         copy_time: Timestamp,
     },
     /// The record of the accepted branch is damaged, has no trusted signature, or has a newer format.
-    #[error("{} says which of two etcd clusters is the production, but cannot be read; accept the branch of the production again, or name a backup", record.escape_debug())]
+    #[error("{} says which of two etcd clusters is the production cluster, but cannot be read; accept the branch of the production again (declare which backups are from production), or name a backup", record.escape_debug())]
     #[non_exhaustive]
     BranchUnknown {
         /// The path of the record in the store.
@@ -170,7 +174,7 @@ pub enum RestoreRefusal {
         snapshot: String,
     },
     /// No old data show under which user etcd runs.
-    #[error("{} has no old data whose owner shows which user runs etcd; name that user, even if it is root", data_dir.display())]
+    #[error("{} has no old data whose owner shows which user runs etcd; give etcd's user id and group id as the owner, even if etcd runs as root", data_dir.display())]
     #[non_exhaustive]
     UnknownOwner {
         /// The data directory.

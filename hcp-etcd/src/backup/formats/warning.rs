@@ -138,10 +138,12 @@ pub enum Divergence {
 impl fmt::Display for Divergence {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::Loss => "they have another history than the chosen data, as after a loss of data",
-            Self::MassDeletion => "they are from after a mass deletion",
-            Self::Restore => "they are from after another restore",
-            Self::Unproved => "they are not proved to have the history of the chosen data",
+            Self::Loss => {
+                "those writes have another history than the chosen data, as after a loss of data"
+            }
+            Self::MassDeletion => "those writes are from after a mass deletion",
+            Self::Restore => "those writes are from after another restore",
+            Self::Unproved => "those writes are not proved to have the history of the chosen data",
         })
     }
 }
@@ -155,19 +157,19 @@ impl fmt::Display for DataWarning {
             ),
             Self::LaterData { time, revision, .. } => write!(
                 f,
-                "the store has later writes, up to revision {revision} at {time:.3}, which the chosen data lack"
+                "the backup store has later writes, up to revision {revision} at {time:.3}, which the chosen data lack"
             ),
             Self::LeftByRestore { began, revision } => write!(
                 f,
-                "the restore at {began:.0} has left out good data up to revision {revision}; if that was a mistake, restore the moment `last-good` with the option `anew`"
+                "the restore at {began:.0} has left out good data up to revision {revision}; if that was a mistake, start a new restore of the restore point `last-good` with the option `anew`"
             ),
             Self::RestoredDataGone { began } => write!(
                 f,
-                "the store no longer has the data of the restore at {began:.0}, so the chosen data are from before that restore"
+                "the backup store no longer has the data of the restore at {began:.0}, so the chosen data are from before that restore"
             ),
             Self::LastGoodNotStored { revision } => write!(
                 f,
-                "etcd had good data up to revision {revision}, but no recording in the store reaches that revision"
+                "etcd had good data up to revision {revision}, but no continuous backup in the store reaches that revision"
             ),
             Self::Unproved { backup } => write!(
                 f,
@@ -181,11 +183,11 @@ impl fmt::Display for DataWarning {
             ),
             Self::LivingCopy { backup, time } => write!(
                 f,
-                "a copy of this etcd is backed up under the same name, last at {time:.0}; the chosen data are those of the original; if the copy is the production by now, choose the backup {}",
+                "a copy of this etcd is backed up under the same name, last at {time:.0}; the chosen data are those of the original etcd, beside which the copy was restored; if the copy is the production by now, choose the backup {}",
                 backup.escape_debug()
             ),
             Self::OfCopy => {
-                f.write_str("the chosen backup is of a copy, and not of the original etcd")
+                f.write_str("the chosen backup is of a copy (a restored etcd that runs beside the original), and not of the original etcd")
             }
             Self::BeforeDeletion { backup, time } => {
                 f.write_str("the chosen data are from before a mass deletion, and lack all writes between that deletion and the later loss; if the deletion was intended, choose ")?;
@@ -196,12 +198,12 @@ impl fmt::Display for DataWarning {
             }
             Self::OldMembersRun { peer_urls } => write!(
                 f,
-                "the old members still answer at {}, so this restore makes a COPY; to move etcd to this host instead, stop the old members first, and then restore",
+                "the old members still answer at {}, so this restore makes a COPY (a second cluster beside the old one); to move etcd to this host instead, stop the old members first, and then restore",
                 peer_urls.join(", ").escape_debug()
             ),
             Self::AddressElsewhere { peer_url, own_member: Some(member) } => write!(
                 f,
-                "this is the host of {}, and it lacks the address of {peer_url}; so these data do not count as restored; run this command on the right host",
+                "this is the host of {}, and this host lacks the address of {peer_url}; so this member does not count as restored; run this command on the right host",
                 member.escape_debug()
             ),
             Self::AddressElsewhere { peer_url, .. } => write!(
@@ -215,7 +217,7 @@ impl fmt::Display for DataWarning {
             ),
             Self::ClosedDirectory { directory, user } => write!(
                 f,
-                "user {user} lacks permission to enter {}, so etcd may not start; unless etcd gets its data through a mount, give that directory to the user",
+                "user {user} lacks permission to enter {}, so etcd may not start; unless etcd gets its data through a mount, make that user the owner of the directory",
                 directory.escape_debug()
             ),
             Self::OtherCluster { peer_urls } => write!(

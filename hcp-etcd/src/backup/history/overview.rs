@@ -127,11 +127,14 @@ impl fmt::Display for Branches {
             let newest = newest.escape_debug();
             writeln!(
                 f,
-                "a copy at other addresses, which no restore chooses by default: up to the backup {newest}"
+                "a restored copy of this etcd, at other addresses, also has backups here, which no restore chooses by default; the newest of them is {newest}"
             )?;
         }
         if let Some(state) = &self.before_loss {
-            writeln!(f, "between the mass deletion and the loss, the store ends with {state}")?;
+            writeln!(
+                f,
+                "between the mass deletion and the later data loss, the newest stored data is {state}"
+            )?;
         }
         match &self.latest {
             Some(state) => write!(f, "a restore of `latest` chooses {state}")?,

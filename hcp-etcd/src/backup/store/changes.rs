@@ -14,7 +14,7 @@ use crate::backup::{BackupError, ChangeKind, Changes, Recorded, RecordedChange};
 impl BackupStore {
     /// Returns the write history of selected etcd keys from the continuous backup. A key is
     /// selected if the closure `name` returns a name for the key. Reads all segments (files of
-    /// recorded changes), and no snapshot.
+    /// recorded changes), and downloads no snapshot.
     ///
     /// # Errors
     /// [`BackupError::NotRecorded`] if nothing is recorded. Another [`BackupError`] if the store or

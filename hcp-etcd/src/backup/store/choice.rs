@@ -57,7 +57,9 @@ impl BackupStore {
             DataChoice::Backup(id) => {
                 let missing = || {
                     not_recorded(
-                        format!("the store has no backup {id:?} of {cluster}; list its backups"),
+                        format!(
+                            "the backup store has no backup {id:?} of {cluster}; list its backups"
+                        ),
                         None,
                     )
                 };
@@ -76,8 +78,8 @@ impl BackupStore {
     }
 
     /// Returns the branches of a cluster's backup history, and the data that a restore would
-    /// choose. A branch is the series of backups between two data losses or restores. Reads no
-    /// recorded changes.
+    /// choose. A branch is a series of backups with one unbroken etcd history: each data loss or
+    /// restore starts a new branch. Reads no recorded changes.
     ///
     /// # Errors
     /// [`BackupError::Store`] if the store cannot list its files.

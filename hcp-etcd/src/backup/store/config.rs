@@ -107,7 +107,7 @@ impl StoreConfig {
             }
             if self.endpoint.is_some() || self.region.is_some() {
                 return Err(refused(
-                    "a directory has no endpoint or region; write a bucket as s3://BUCKET",
+                    "a backup store in a local directory has no endpoint or region; write a bucket as s3://BUCKET",
                 ));
             }
             return BackupStore::directory(&self.url);
@@ -144,8 +144,10 @@ impl StoreConfig {
 
     fn s3(&self, bucket: &str) -> Result<BackupStore, BackupError> {
         let region = self.region.as_deref().or_else(|| self.endpoint.as_ref().map(|_| "us-east-1"));
-        let mut config =
-            S3Config::new(bucket, region.ok_or_else(|| refused("name the region of the bucket"))?);
+        let mut config = S3Config::new(
+            bucket,
+            region.ok_or_else(|| refused("name the region of the S3 bucket"))?,
+        );
         config.endpoint.clone_from(&self.endpoint);
         config.path_style = self.endpoint.is_some();
         config.kms_key.clone_from(&self.kms_key);
@@ -182,7 +184,9 @@ impl StoreConfig {
             ([], None) => Ok(store),
             ([], Some(file)) => Ok(store.with_recipients(Recipients::read(file)?)),
             (keys, None) => Ok(store.with_recipients(keys.join("\n").parse()?)),
-            (_, Some(_)) => Err(refused("give recipients or a file with them, but not both")),
+            (_, Some(_)) => Err(refused(
+                "give age recipients (public keys) or a file of recipients, but not both",
+            )),
         }
     }
 

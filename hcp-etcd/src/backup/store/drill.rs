@@ -66,9 +66,9 @@ struct Server(Child);
 
 impl BackupStore {
     /// Runs a test restore: restores a backup into a temporary etcd, compares that etcd with the
-    /// backup, tries a write, and deletes the etcd. Also reads the backup's attachment, and
-    /// decrypts the attachment if the store has a private key. The temporary etcd has the cluster's
-    /// quota, if the backup records the quota.
+    /// backup, tries a write, and deletes the etcd. Also reads the backup's attachment (the extra
+    /// file beside the snapshot), and decrypts the attachment if the store has a private key. The
+    /// temporary etcd has the original cluster's storage quota, if the backup records the quota.
     ///
     /// The temporary etcd listens on a socket in a private directory, so nobody else can connect.
     /// The etcd stops when the future is dropped or your program ends: see [`Scratch`].
@@ -105,7 +105,7 @@ impl BackupStore {
             server.try_out(scratch.path(), &alarms).await.map_err(failed)?;
         if keys != backup.keys || revision < backup.revision {
             let problem = format!(
-                "etcd has {keys} keys at revision {revision}, the backup has {} at {}; take a new backup",
+                "the restored test etcd has {keys} keys at revision {revision}, the backup has {} at {}; take a new backup",
                 backup.keys, backup.revision
             );
             return Err(failed(problem));
@@ -237,7 +237,7 @@ async fn write(client: &mut Client) -> Result<(), String> {
         Err(late) => late.to_string(),
     };
     Err(format!(
-        "etcd refuses a write: {problem}; compare the backup's size with the cluster's quota, check the scratch directory's disk, or try another backup"
+        "the restored test etcd refuses a write: {problem}; compare the backup's size with the cluster's quota, check the scratch directory's disk, or try another backup"
     ))
 }
 

@@ -84,7 +84,9 @@ impl BackupStore {
         }
     }
 
-    /// Returns the decrypted content of the backup's attachment, or `None` if it has none.
+    /// Returns the decrypted content of the backup's attachment, or `None` if the backup has none.
+    /// An attachment is an extra file that is stored beside the snapshot, such as the cluster's
+    /// Kubernetes objects.
     ///
     /// # Errors
     /// [`BackupError::Key`] if no private key fits, [`BackupError::Damaged`] if the file is
@@ -211,7 +213,7 @@ impl BackupStore {
 
     /// Returns a presigned download URL for a backup. Anybody who knows the URL can download the
     /// backup until the URL expires. The URL leads to the stored file, which is a usable snapshot
-    /// only if [`Backup::is_plain`].
+    /// only if the backup is neither compressed nor encrypted ([`Backup::is_plain`]).
     ///
     /// A URL that is signed with temporary credentials expires with those credentials, and exceeds
     /// the 1024 characters that `HyperShift` accepts in `restoreSnapshotURL`.
@@ -252,7 +254,7 @@ impl BackupStore {
         let refused = |problem: &str| Err(BackupError::Config(problem.to_owned()));
         if !backup.is_plain() {
             return refused(
-                "HyperShift cannot read a compressed or encrypted backup; export the backup, and import it into a plain store",
+                "HyperShift cannot read a compressed or encrypted backup; export the backup, and import it into a backup store without compression and encryption",
             );
         }
         let url = self.presigned_url(backup, valid).await?;

@@ -60,8 +60,9 @@ pub(super) enum OldValues {
 impl BackupStore {
     /// Builds and stores a point-in-time backup (a *fold*), by applying the recorded changes up to
     /// `moment` to an earlier backup. Use the result like any backup, for a restore, a recovery or
-    /// a drill. The result has the attachment of the newest whole backup before `moment`.
-    /// [`Backup::folded`] says how the result was verified.
+    /// a drill. The result also gets the attachment (such as saved Kubernetes objects) of the
+    /// newest backup before `moment` that has one. [`Backup::folded`] says how the result was
+    /// verified.
     ///
     /// A fold is exempt from retention, so it stays until you [`delete`](Self::delete) it. A fold
     /// never counts as the newest backup. If the same revision was folded before, the earlier fold
@@ -162,8 +163,9 @@ impl BackupStore {
     }
 
     /// Indexes the etcd keys as they were at a recorded point in time, as [`index`](Self::index)
-    /// does for a backup. Writes nothing to the store: the returned manifest only describes the
-    /// result.
+    /// does for a backup. Returns the index, and a [`Backup`] value that describes the indexed
+    /// data, for example its revision. Nothing is written to the store, so that `Backup` cannot be
+    /// fetched or restored.
     ///
     /// # Errors
     /// The same as for [`fold`](Self::fold).
@@ -389,7 +391,7 @@ impl Progress {
             |problem| Err(BackupError::Damaged { object: name.display().to_string(), problem });
         if let Some((witness, false)) = written.witness {
             return wrong(format!(
-                "has another hash at revision {} than etcd had",
+                "has another hash at revision {} than etcd had, so its data differs from etcd's",
                 witness.revision
             ));
         }

@@ -72,8 +72,8 @@ impl Found {
 }
 
 impl BackupStore {
-    /// Lists the backups of a cluster, and separately the flawed entries, such as damaged
-    /// manifests. A bad file does not hide the other backups.
+    /// Lists the backups of a cluster, and separately the files that are unusable or suspect, such
+    /// as damaged manifests. A bad file does not hide the other backups.
     ///
     /// ```no_run
     /// # async fn example(store: hcp_etcd::backup::BackupStore) -> Result<(), hcp_etcd::backup::BackupError> {

@@ -15,9 +15,9 @@ use crate::backup::{Backup, BackupError};
 use crate::clock::{Clock as _, SystemClock};
 
 impl BackupStore {
-    /// Accepts a cluster's current data after a data loss or a mass deletion, so that restores
-    /// choose the newest backup by default again. The last backup from before the loss is kept. You
-    /// do not need to call this after a restore.
+    /// Declares that etcd's current data is correct, although a backup has detected a data loss or
+    /// the deletion of most keys. Restores then choose the newest backup by default again. The last
+    /// backup from before the loss is kept. You do not need to call this after a restore.
     ///
     /// # Errors
     /// [`BackupError`] if the store fails, has no backup of the cluster, or needs a signing key.
@@ -31,8 +31,8 @@ impl BackupStore {
     }
 
     /// Declares that this backup is from the production etcd, when two etcd clusters are backed up
-    /// under the same name. The other cluster then counts as [the copy](Backup::is_of_copy). No
-    /// backup is deleted.
+    /// under the same name. The other cluster then counts as [a copy](Backup::is_of_copy), whose
+    /// backups no restore chooses by default. No backup is deleted.
     ///
     /// # Errors
     /// [`BackupError`] if the store fails, or needs a signing key.
@@ -80,7 +80,7 @@ impl BackupStore {
         }
         let read = self.record(path, files).await;
         read.inspect_err(
-            |error| warn!(%error, "a record of `backup accept` in the store is unusable"),
+            |error| warn!(%error, "the file in the backup store that records a `backup accept` (which data is the production data) is unusable"),
         )
     }
 

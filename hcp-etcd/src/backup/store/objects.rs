@@ -32,7 +32,7 @@ impl BackupStore {
             let _ = self.delete_files(backup).await;
             let keys = backup.encryption_keys.len();
             let reason = format!(
-                "its manifest would be too large to read; look at the names of its {keys} encryption keys"
+                "the backup's manifest would be too large to read; look at the names of its {keys} encryption keys"
             );
             return Err(BackupError::Untrusted { cluster: backup.cluster.clone(), reason });
         }
@@ -55,7 +55,7 @@ impl BackupStore {
             // The manifest may still arrive. So the snapshot stays, and `prune` decides tomorrow.
             (_, Err(error)) | (Err(error), _) => Err(error),
             (Ok(None), Ok(_)) => {
-                let problem = "is missing, though the store has accepted it".to_owned();
+                let problem = "is missing, though the store has confirmed the upload".to_owned();
                 Err(BackupError::Damaged { object: path.to_string(), problem })
             }
         }
@@ -69,7 +69,7 @@ impl BackupStore {
         if self.small(&path).await?.is_some_and(|(stored, _)| stored == signature) {
             return Ok(());
         }
-        let problem = "differs from what the store has accepted".to_owned();
+        let problem = "differs from what the store has accepted in the upload".to_owned();
         Err(BackupError::Damaged { object: path.to_string(), problem })
     }
 

@@ -34,7 +34,7 @@ impl BackupStore {
         etcd: Option<EtcdIdentity>,
     ) -> Option<Past> {
         self.read_past(cluster, openshift_id, etcd).await.unwrap_or_else(|error| {
-            warn!(target: "hcp_etcd::unchecked", cluster, %error, "not checked whether etcd has lost data");
+            warn!(target: "hcp_etcd::unchecked", cluster, %error, "not checked whether etcd has lost data, because the earlier backups could not be read");
             None
         })
     }
@@ -118,7 +118,7 @@ pub(super) async fn place(
         warn!(
             cluster,
             backup = new.id(),
-            "this etcd is a copy, so no restore chooses its backups by default; back it up under another name, or accept its branch if it is the production"
+            "this etcd is a copy (restored beside the original), so no restore chooses its backups by default; back it up under another name, or accept its branch (`hcpctl backup accept`) if it is now the production cluster"
         );
     } else if let Some(loss) = new.open_loss() {
         warn!(cluster, "{loss}");

@@ -103,8 +103,9 @@ impl BackupStore {
         self.delete_and_tell(backup, &|_| ()).await
     }
 
-    /// Returns the files that belong to one backup, flawed entry, or snapshot without a manifest.
-    /// `name` is the backup's id, or the name of one of its files. The manifest comes first.
+    /// Returns the files that belong to one backup, even if the backup is damaged or has lost its
+    /// manifest. `name` is the backup's id, or the name of one of its files. The manifest comes
+    /// first.
     ///
     /// # Errors
     /// [`BackupError::Store`] if the store cannot list its files.
@@ -126,7 +127,8 @@ impl BackupStore {
         Ok(paths.iter().map(ToString::to_string).collect())
     }
 
-    /// Fails if [`delete_entry`](Self::delete_entry) would refuse. Deletes nothing.
+    /// Checks whether a backup may be deleted: returns an error if
+    /// [`delete_entry`](Self::delete_entry) would refuse to delete the backup. Deletes nothing.
     ///
     /// # Errors
     /// The same as for `delete_entry`.
@@ -144,7 +146,8 @@ impl BackupStore {
         }
     }
 
-    /// Deletes a backup or a flawed entry. `name` is the same as for [`files_of`](Self::files_of).
+    /// Deletes a backup, or the files of a damaged backup that [`listing`](Self::listing) reports
+    /// as flawed. `name` is the same as for [`files_of`](Self::files_of).
     ///
     /// # Errors
     /// [`RestoreRefusal::IntactSnapshot`] for a flawed entry whose snapshot may be intact: a bad
@@ -155,8 +158,8 @@ impl BackupStore {
         self.delete_files_of(cluster, name).await
     }
 
-    /// Deletes a backup or a flawed entry as [`delete_entry`](Self::delete_entry) does, **even if
-    /// the flawed entry's snapshot may be intact.**
+    /// Deletes a backup or a damaged backup as [`delete_entry`](Self::delete_entry) does, **even if
+    /// the damaged backup's snapshot may be intact.**
     ///
     /// # Errors
     /// [`BackupError::Store`] if the store fails. [`prune`](Self::prune) later deletes the files
@@ -270,7 +273,7 @@ impl BackupStore {
                 && Some(attached) != history.first()
                 && let Err(error) = self.verify(attached).await
             {
-                warn!(%error, "older backups with attachments are kept, because this backup could not be verified");
+                warn!(%error, "older backups with attachments (such as the cluster's Kubernetes objects) are kept, because this backup could not be verified");
                 old.retain(|backup| !backup.has_attachment());
             }
             match verified {

@@ -50,7 +50,7 @@ impl BackupStore {
 
     async fn read_record_back<T: DeserializeOwned>(&self, path: &Path) -> Result<T, BackupError> {
         let stored = self.record(path, &[]).await?;
-        stored.ok_or_else(|| damaged(path, "is missing, though the store has accepted it"))
+        stored.ok_or_else(|| damaged(path, "is missing, though the store has confirmed the upload"))
     }
 
     /// Reads a record. `listed` may have its entry in a listing.
@@ -68,7 +68,10 @@ impl BackupStore {
         if format > FORMAT {
             return Err(BackupError::NewerFormat { object: path.to_string(), format });
         } else if own != path.as_ref() {
-            return Err(damaged(path, "is a copy of another record"));
+            return Err(damaged(
+                path,
+                "is a copy of another record file, and not the record that was written to this path",
+            ));
         }
         self.signatures.check_lines(path, json, signature)?;
         serde_json::from_value(record).map(Some).map_err(unreadable)

@@ -185,8 +185,7 @@ impl BackupStore {
 /// Returns the warning for a restore that has no record, and logs that warning.
 #[cfg(feature = "kube")]
 pub(crate) fn unrecorded(problem: &str) -> String {
-    const WARNING: &str =
-        "the store does not know of this restore until the next backup; take a backup soon";
+    const WARNING: &str = "this restore could not be recorded in the backup store, so the store does not know of this restore until the next backup; take a backup soon";
     warn!(target: "hcp_etcd::unchecked", problem, "{WARNING}");
     format!("{WARNING} ({problem})")
 }
@@ -200,7 +199,7 @@ fn numbers(files: &[ObjectMeta]) -> Vec<u32> {
 }
 
 fn ignore(error: &BackupError) {
-    warn!(target: "hcp_etcd::unchecked", %error, "this record of a restore is unusable, and is ignored");
+    warn!(target: "hcp_etcd::unchecked", %error, "this file in the backup store, which records a restore, is unusable, and is ignored");
 }
 
 fn run_path(cluster: &str, number: u32) -> Path {

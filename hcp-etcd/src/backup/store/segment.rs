@@ -119,7 +119,7 @@ impl BackupStore {
             serde_json::from_slice(json).map_err(|_| damaged("has an invalid header"))?;
         self.signatures.check_lines(object, json, signature)?;
         if header.chain != chain.as_ref() {
-            return Err(damaged("belongs to another cluster or chain"));
+            return Err(damaged("belongs to another cluster or chain of recorded changes"));
         }
         let size = usize::try_from(header.size).unwrap_or(usize::MAX);
         let (content, mut tally) =

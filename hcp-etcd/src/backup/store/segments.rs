@@ -64,8 +64,8 @@ impl BackupStore {
     }
 
     /// Reads all segments (files of recorded changes), and checks their digests and signatures.
-    /// Needs no private key, and so cannot compare the data with etcd's hashes: only a
-    /// [`fold`](Self::fold) does that.
+    /// Needs no private key, and so cannot compare the data with etcd's hashes: only building a
+    /// point-in-time backup with [`fold`](Self::fold) does that.
     ///
     /// # Errors
     /// [`BackupError::Store`] if the store cannot be read.
@@ -171,7 +171,7 @@ impl BackupStore {
     ) -> Result<BackupCatalog, BackupError> {
         match self.chains(cluster).await {
             Err(error) if error.is_forbidden() => {
-                warn!(target: "hcp_etcd::unchecked", cluster, %error, "not checked for recorded changes");
+                warn!(target: "hcp_etcd::unchecked", cluster, %error, "not checked for recorded changes (continuous backup), because access to those files in the backup store is denied");
                 Ok(BackupCatalog::default())
             }
             listed => listed,
@@ -193,7 +193,7 @@ impl BackupStore {
                 Err(error) if error.is_retryable() => return Err(error),
                 // The span then ends with its last segment.
                 Err(error) => {
-                    warn!(%error, "the recorder's last progress record is unusable, and is ignored");
+                    warn!(%error, "the last progress record of the continuous backup is unusable, and is ignored");
                 }
             }
         }
@@ -319,7 +319,7 @@ impl BackupStore {
             self.ask("read", path, opening).await?.ok_or_else(|| BackupError::Store {
                 action: "read",
                 object: path.to_string(),
-                reason: "it is gone, probably because a recorder has merged it; try again"
+                reason: "the file is gone, probably because the continuous backup has merged it with other files; try again"
                     .to_owned(),
             })?;
         let mut bytes = Vec::new();

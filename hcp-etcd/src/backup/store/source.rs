@@ -60,7 +60,7 @@ pub(in crate::backup) fn source<'a>(
         && let Some(error) = errors.min_by_key(|error| !error.is_retryable())
     {
         let problem =
-            if error.is_retryable() { NOT_REACHED } else { "its members cannot be asked" };
+            if error.is_retryable() { NOT_REACHED } else { "the etcd members cannot be asked" };
         return Err(format!("{problem}: {error}"));
     }
     let disagree = matches!(diagnosis.cluster, ClusterState::Split | ClusterState::HistoryLost)
@@ -68,11 +68,11 @@ pub(in crate::backup) fn source<'a>(
     let listed = diagnosis.membership.as_ref().map_or(usize::MAX, |list| list.members.len());
     if disagree && listed < observation.members.len() {
         return Err(format!(
-            "members are gone from its member list, so their data cannot be compared; if you have removed them on purpose, or have used --force-new-cluster, accept the present state (`hcpctl backup accept <CLUSTER>` for a protector); otherwise repair them first\n{diagnosis}"
+            "members are gone from the etcd member list, so their data cannot be compared; if you have removed them on purpose, or have used --force-new-cluster, accept the present state (`hcpctl backup accept <CLUSTER>` for a protector, the process that takes the backups); otherwise repair them first\n{diagnosis}"
         ));
     } else if disagree {
         return Err(format!(
-            "its members do not hold the same data; repair them first\n{diagnosis}"
+            "the etcd members do not hold the same data; repair them first\n{diagnosis}"
         ));
     }
     if diagnosis.stores == Stores::NotCompared && diagnosis.is_quorum_proved() {

@@ -58,7 +58,8 @@ impl BackupStore {
     }
 
     /// Takes a backup as [`take`](Self::take) does, and stores an encrypted attachment beside its
-    /// snapshot.
+    /// snapshot. An attachment is an extra file of your choice, such as the cluster's Kubernetes
+    /// objects.
     ///
     /// # Errors
     /// [`BackupError::Config`] before any work if the store has no recipients, and the errors of

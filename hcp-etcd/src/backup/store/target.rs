@@ -233,7 +233,9 @@ impl Search<'_, '_> {
             }
             Cause::NoSpan => self.catalog.no_span(Moment::Time(time)),
             Cause::NotListening { last_good } => not_recorded(
-                format!("no recorder was running at {time}, so its revision is unknown"),
+                format!(
+                    "no continuous backup was running at {time}, so the etcd revision at that time is unknown"
+                ),
                 Some(last_good),
             ),
         };

@@ -110,7 +110,7 @@ impl BackupStore {
     ) -> Result<(), BackupError> {
         // Without a private key, only this proves that the stored file is made of the verified snapshot.
         if sent.crc != crc {
-            let problem = "differs from the snapshot, because the disk of the scratch directory has changed it";
+            let problem = "differs from the snapshot, because the disk of the scratch directory has corrupted the temporary file";
             return Err(BackupError::Damaged {
                 object: backup.path().to_string(),
                 problem: problem.to_owned(),

@@ -166,7 +166,7 @@ impl Drills {
     /// A drill needs no permission to write.
     async fn remember(&self, result: LastDrill) {
         if let Err(error) = Box::pin(self.store.put_record(&self.path(), &result)).await {
-            warn!(cluster = self.cluster, %error, "the result of the drill was not stored, so the drill will be repeated after a restart");
+            warn!(cluster = self.cluster, %error, "the result of the drill (test restore) was not stored, so the drill will be repeated after a restart");
         }
     }
 

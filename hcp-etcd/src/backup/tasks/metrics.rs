@@ -43,7 +43,7 @@ impl BackupMetrics {
         let help = "When the newest verified backup was taken, as Unix time; 0 if there is none";
         let name = "backup_newest_timestamp";
         registry.register_with_unit(name, help, Unit::Seconds, all.newest.clone());
-        let help = "Duration of the last backup, with reading it back";
+        let help = "Duration of the last backup, including the verification by reading it back";
         registry.register_with_unit("backup", help, Unit::Seconds, all.duration.clone());
         let help = "Size of the newest backup";
         registry.register_with_unit("backup_size", help, Unit::Bytes, all.size.clone());
@@ -51,10 +51,10 @@ impl BackupMetrics {
             "Encryption keys that the newest backup needs, and that are not known to be saved";
         registry.register("backup_unsaved_keys", help, all.unsaved_keys.clone());
         registry.register("backup_failures", "Backups that failed", all.failures.clone());
-        let help = "Each write that was acknowledged before this Unix time is recorded; 0 before the first proof";
+        let help = "Each write that was acknowledged before this Unix time is in the continuous backup; 0 until that is first confirmed";
         let name = "backup_recovery_point_timestamp";
         registry.register_with_unit(name, help, Unit::Seconds, all.recovery_point.clone());
-        let help = "When a drill has last proved a backup, as Unix time; 0 before the first one";
+        let help = "When a backup last passed a drill (test restore), as Unix time; 0 before the first one";
         registry.register_with_unit(
             "backup_drill_timestamp",
             help,

@@ -88,7 +88,7 @@ pub enum ProtectError {
     #[error(transparent)]
     Discovery(#[from] DiscoveryError),
     /// Backups or the recording have a [fatal](BackupError::is_fatal) error.
-    #[error("the protection has ended: backups and the recording of changes have stopped")]
+    #[error("the protection of etcd has ended: backups and the recording of changes have stopped")]
     Backup(#[source] Arc<BackupError>),
     /// Drills are wanted, but cannot run on this machine.
     #[error("drills (test restores) cannot run: {0}, or turn drills off")]
@@ -113,7 +113,8 @@ impl Protector {
     }
 
     /// Creates a protector for the etcd in a [`StatefulSet`](HostedEtcd::of_stateful_set), with the
-    /// defaults of [`new`](Self::new). The protector follows the members when the set is scaled.
+    /// defaults of [`new`](Self::new). The protector follows the members when the `StatefulSet` is
+    /// scaled.
     #[cfg(feature = "kube")]
     #[must_use]
     pub fn of_stateful_set(

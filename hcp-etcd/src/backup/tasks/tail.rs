@@ -103,7 +103,7 @@ async fn open_restored(base: &Backup, client: &Client) -> Result<(Keys, Position
     let keys = client.keys(&member.name, id).await?;
     let position = keys.position().await?;
     let problem = if id == base.cluster_id {
-        Some("has the id of the original")
+        Some("has the id of the original cluster, so it is not a restored etcd")
     } else if base.openshift_id.is_some() && openshift_id(client).await? != base.openshift_id {
         Some("belongs to another OpenShift cluster")
     } else {

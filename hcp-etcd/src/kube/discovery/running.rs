@@ -23,7 +23,7 @@ impl HostedEtcd {
                     format!("no pod returns the etcd member list; {pod}: {error}")
                 }
                 None => {
-                    "the member list does not fit the pods; see `etcdctl member list`".to_owned()
+                    "the member list does not match the pods; see `etcdctl member list`".to_owned()
                 }
             }
         })

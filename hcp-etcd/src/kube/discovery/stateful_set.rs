@@ -103,7 +103,7 @@ impl HostedEtcd {
             let scale = ShellCommand::kubectl(namespace).words("scale statefulset").arg(name);
             let scale = scale.arg("--replicas").placeholder("NUMBER");
             return Err(unsuitable(format!(
-                "is scaled to zero; scale the set to its number of members:\n    {scale}"
+                "is scaled to zero; scale the StatefulSet to its number of members:\n    {scale}"
             )));
         };
         check_scheme(&layout, certificates, object.clone())?;

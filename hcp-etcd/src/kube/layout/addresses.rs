@@ -67,7 +67,9 @@ impl Layout<'_> {
         let member = TopologyMember::parse(name, &self.client_url(name, peer.host()), peer_url);
         Some(member.map_err(unusable)?)
             .filter(|member| names_pod(&member.client_url, name))
-            .ok_or_else(|| format!("has no URL whose host begins with {name}"))
+            .ok_or_else(|| {
+                format!("has no URL whose host begins with {name}, the name of the member's pod")
+            })
     }
 
     /// Returns the advertised URL with the pod's name, or else the client port of `host`.

@@ -58,11 +58,12 @@ impl RestoreObstacle {
                               etcd with persistent volume claims, and restore into the new StatefulSet"
                 .to_owned(),
             Self::OrderedPods => format!(
-                "the first pod may not get ready without the other pods, which wait for it; {RECREATE} with \
-                 podManagementPolicy Parallel"
+                "the first pod may not get ready without the other pods, which the StatefulSet \
+                 starts only after the first pod is ready; {RECREATE} with podManagementPolicy \
+                 Parallel"
             ),
-            Self::UnknownPath => format!("the template does not show the path of --data-dir; {by_hand}"),
-            Self::UnknownMembers => format!("the template has no --initial-cluster with the names of the pods; if the set was scaled, give it its earlier size; otherwise {by_hand}"),
+            Self::UnknownPath => format!("the pod template does not show the path of --data-dir; {by_hand}"),
+            Self::UnknownMembers => format!("the pod template has no --initial-cluster with the names of the pods; if the StatefulSet was scaled, scale it back to its earlier size; otherwise {by_hand}"),
             Self::AsForRepair(obstacle) => obstacle.to_string(),
         }
     }

@@ -71,7 +71,7 @@ impl PodMembers {
         let stale = |problem| ControlError::stale(ACTION, member.clone(), problem);
         let (new_pod, new_claim) = join::joining_pod(layout, member.as_str(), old)
             .zip(join::empty_claim(layout, member.as_str()))
-            .ok_or_else(|| stale("its StatefulSet has just changed; try again"))?;
+            .ok_or_else(|| stale("the member's StatefulSet has just changed; try again"))?;
         let (pods, claims) = (self.api::<Pod>(), self.api::<PersistentVolumeClaim>());
         let (name, post) = (self.claim_name(member), PostParams::default());
         let deadline = Instant::now() + PATIENCE;
@@ -107,7 +107,9 @@ impl PodMembers {
             }
             sleep(POLL).await;
         }
-        Err(stale("its old pod or volume claim is still terminating; look at their finalizers"))
+        Err(stale(
+            "the member's old pod or volume claim is still terminating; look at their finalizers",
+        ))
     }
 
     async fn patch_hold(&self, claim: &str, uid: &str, directive: &str) -> kube::Result<()> {

@@ -55,10 +55,10 @@ impl Unplaced {
     pub const fn remedy(&self) -> &'static str {
         match self {
             Self::Cordoned { .. } => "uncordon the node",
-            Self::Tainted { .. } => "remove the cause of the taint, or the taint",
+            Self::Tainted { .. } => "remove the cause of the taint, or remove the taint",
             Self::NotReady { .. } => "repair the node",
             Self::VolumeLost { .. } => {
-                "bring the node back; or keep the old volume, and give the member a new one"
+                "bring the node back; or keep the old volume, and give the member a new volume"
             }
             Self::NoNode | Self::Rejected(_) => {
                 "add a node or a volume that fits, or free resources on a node"
@@ -73,8 +73,10 @@ impl fmt::Display for Unplaced {
             Self::Cordoned { node } => write!(f, "node {node} is cordoned"),
             Self::Tainted { node, taint } => write!(f, "node {node} has the taint {taint}"),
             Self::NotReady { node } => write!(f, "node {node} is not ready"),
-            Self::VolumeLost { volume, .. } => write!(f, "no running node reaches volume {volume}"),
-            Self::NoNode => f.write_str("no node fits its selector and its anti-affinity"),
+            Self::VolumeLost { volume, .. } => {
+                write!(f, "no running node can mount volume {volume}")
+            }
+            Self::NoNode => f.write_str("no node fits the pod's node selector and anti-affinity"),
             Self::Rejected(words) => write!(f, "the scheduler says: {words}"),
         }
     }

@@ -110,7 +110,7 @@ impl SetRestore {
         let name = &member.name;
         let unreadable = || {
             SetRestoreError::Stalled(format!(
-                "the data directory of {name} cannot be read from the template"
+                "the data directory of {name} cannot be read from the pod template"
             ))
         };
         // After the stop, a change of the template must not keep the data from the members.

@@ -93,7 +93,7 @@ pub(super) async fn start(
         return Ok(());
     };
     let what = format!(
-        "create the pod {}, which the StatefulSet keeps waiting for an earlier pod",
+        "create the pod {}, which the StatefulSet does not create until an earlier pod is ready",
         member.name
     );
     answer(what, place.api().create(&PostParams::default(), &pod).map(accepting(&[409]))).await

@@ -85,7 +85,7 @@ impl Journal {
         let journal = journal.ok_or_else(|| KubeError::Unsuitable {
             object: format!("ConfigMap {name}"),
             problem:
-                "is not a journal that this version can read; finish the restore with the program that began it"
+                "is not a restore progress record (journal) that this version can read; finish the restore with the program that began it"
                     .to_owned(),
         })?;
         Ok(Some(Self { version: map.metadata.resource_version, ..journal }))

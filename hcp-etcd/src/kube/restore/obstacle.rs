@@ -112,7 +112,7 @@ impl Obstacle {
             Self::ClaimDeleted { claim, is_stopped: false, .. } => (
                 "claim-deleted",
                 format!("claim {claim} is being deleted, so a stop of etcd would destroy its data"),
-                "take a backup if etcd serves; then keep the old volume, and delete the pod that uses the claim",
+                "take a backup if etcd still answers; then keep the old volume, and delete the pod that uses the claim",
             ),
             Self::ClaimDeleted { member, claim, .. } => (
                 "claim-deleted",
@@ -136,18 +136,18 @@ impl Obstacle {
             ),
             Self::RollsOut => (
                 "workload-rolls-out",
-                "the StatefulSet is being rolled out, and no member with the new template answers"
+                "the StatefulSet is being rolled out, and no member with the new pod template answers"
                     .to_owned(),
                 "wait until the rollout has finished; if the rollout is stuck, revert the change, with `helm rollback` or with kubectl",
             ),
             Self::TemplateUnproven => (
                 "template-unproven",
-                "the template has changed, and no member has run with the new template".to_owned(),
+                "the pod template has changed, and no member has run with the new template".to_owned(),
                 "if the new pods do not start, revert the change while the restore waits",
             ),
             Self::OutdatedPod { member } => (
                 "workload-rolls-out",
-                format!("the pod {member} has an earlier template, and does not start"),
+                format!("the pod {member} has an outdated pod template, and does not start"),
                 "delete the pod",
             ),
             Self::Denied(Denial { answer, is_proof: true, .. }) => (
@@ -158,7 +158,7 @@ impl Obstacle {
             Self::Denied(Denial { answer, .. }) => (
                 "admission-unproven",
                 format!(
-                    "the dry run of a member's pod has failed, but the controller may get another answer: {answer}"
+                    "the dry run of a member's pod has failed, but the StatefulSet controller may get another answer: {answer}"
                 ),
                 "check whether the API server also gives this answer to the StatefulSet controller",
             ),
@@ -172,12 +172,12 @@ impl Obstacle {
                 format!(
                     "ResourceQuota {quota} allows {hard} for {resource}, and {used} are in use, so stopped pods may not return"
                 ),
-                "raise the quota; until the restore ends, twice the present use leaves room for the helper pods",
+                "raise the quota; until the restore ends, a quota of twice the present use leaves room for the helper pods",
             ),
             Self::NotChecked { what, cause } => (
                 "not-checked",
                 format!("not checked: {what}: {cause}"),
-                "make this check yourself, or plan with more permissions",
+                "make this check yourself, or plan the restore again with more permissions",
             ),
         }
     }

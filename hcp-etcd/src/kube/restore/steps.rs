@@ -134,7 +134,7 @@ impl Procedure<'_, '_> {
         })
         .await?;
         let (diagnosis, absent) = self.until(|this, view| this.start(view).boxed()).await?;
-        self.reporter.set("the restored cluster is not yet recorded in the repair logbook");
+        self.reporter.set("the restored cluster is not yet recorded in the repair logbook (the stored history that automatic repairs rely on)");
         let mut executor = self.plan.etcd.executor("").map_err(KubeError::from)?;
         Box::pin(executor.accept_cluster()).await.map_err(logbook_error)?;
         self.place.set_hands_off(false).await?;
@@ -246,7 +246,7 @@ impl Procedure<'_, '_> {
             .iter()
             .filter(|member| member.state.serves() && member.revision.is_some_and(is_older));
         if view.is_majority(emptied.count()) {
-            return Err(SetRestoreError::Stalled("the members serve OTHER DATA, perhaps from new volumes; the next run loads the data again".to_owned()));
+            return Err(SetRestoreError::Stalled("the members serve OTHER DATA than the restored data, perhaps from new volumes; running the restore again loads the data again".to_owned()));
         }
         let absent = diagnosis
             .members

@@ -26,7 +26,8 @@ pub(super) async fn check(etcd: &HostedEtcd) -> Result<StatefulSet, SetRestoreEr
         |reasons| Err(RestoreRefusal::Unsuitable { object: object.clone(), reasons }.into());
     let Some((set, service)) = etcd.members().set_and_service().await? else {
         return refuse(vec![
-            "it belongs to a hosted cluster; use the restore of hosted clusters".to_owned(),
+            "the StatefulSet belongs to a hosted cluster; use the restore of hosted clusters"
+                .to_owned(),
         ]);
     };
     let mut reasons = reasons(etcd, &set, service.as_ref()).await?;

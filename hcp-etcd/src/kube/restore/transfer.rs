@@ -96,7 +96,8 @@ impl SetRestore {
         for pod in pods {
             let mut names = self.journal.run.members.iter().map(|(member, _)| member.as_str());
             let member = names.find(|member| helper::name_of(member) == pod.name_any());
-            let member = member.ok_or_else(|| io::Error::other("the pod belongs to no member"))?;
+            let member =
+                member.ok_or_else(|| io::Error::other("the pod belongs to no etcd member"))?;
             members.push((self.receiver(pod), member));
         }
         directory.send(members, &prologue(size), (0, encoding), progress).await

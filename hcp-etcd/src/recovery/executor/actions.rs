@@ -273,7 +273,7 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
         let process = diagnosed.and_then(|m| m.process.as_ref());
         if let Some(ProcessObservation { data_id, .. }) = process {
             let contents = self.supervisor.compare(member, data_id, &file).await?;
-            info!(%member, contents = %serde_json::json!(contents), "data compared with the snapshot");
+            info!(%member, contents = %serde_json::json!(contents), "the member's data was compared with a snapshot of the cluster");
             self.shelf.note(data_id, contents, self.clock.now());
         }
         Ok(())

@@ -104,7 +104,7 @@ async fn in_time<T>(
     answer: impl Future<Output = Result<T, ControlError>>,
 ) -> Result<T, ControlError> {
     timeout(limit, answer).await.unwrap_or_else(|_| {
-        let problem = format!("no answer within the timeout of {limit:?}; check the supervisor");
+        let problem = format!("no answer within the timeout of {limit:?}; check the supervisor (whatever starts and stops the etcd members)");
         Err(ControlError::unavailable(action, member.clone(), problem))
     })
 }

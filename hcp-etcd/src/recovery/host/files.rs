@@ -92,7 +92,9 @@ impl MemberFiles {
         // A supervisor may have started etcd since the last check.
         if is_locked(&aside.join("snap/db"))? {
             fs::rename(&aside, &present)?;
-            return Err(io::Error::other("etcd has started again; stop etcd and its supervisor"));
+            return Err(io::Error::other(
+                "etcd has started again; stop etcd and its supervisor, such as systemd or the kubelet",
+            ));
         }
         File::open(&self.data_dir)?.sync_all()?;
         old_data.push(aside);

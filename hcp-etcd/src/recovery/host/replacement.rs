@@ -78,7 +78,8 @@ pub struct HostReplacement {
 }
 
 impl HostReplacement {
-    /// Plans the replacement: runs all checks that need no snapshot, and changes nothing.
+    /// Plans the replacement: runs the safety checks, and changes nothing. The checks that need an
+    /// etcd snapshot follow in [`run`](Self::run).
     ///
     /// `client` comes from [`Client::discover`]. The run keeps its state and an unencrypted
     /// snapshot below `directory`, and deletes both when the cluster is healthy.
@@ -94,9 +95,9 @@ impl HostReplacement {
         Box::pin(Self::make(client, member, directory.as_ref(), false)).await
     }
 
-    /// Plans the replacement as [`plan`](Self::plan) does, but the run sets the old data aside even
-    /// if those data may hold writes that the cluster lacks. Call this only if the serving members
-    /// have the right data.
+    /// Plans the replacement as [`plan`](Self::plan) does, but the member is replaced even if its
+    /// old data, which stays on the disk, may hold writes that the cluster lacks. Call this only if
+    /// the serving members have the right data.
     ///
     /// # Errors
     /// The same as for `plan`.
@@ -148,7 +149,8 @@ impl HostReplacement {
         })
     }
 
-    /// Replaces the member, and waits up to an hour for the new member.
+    /// Replaces the member, and waits up to an hour for the new member to start and join the
+    /// cluster.
     ///
     /// Dropping the future or cancelling the token is safe at any point. Only
     /// [`Outcome::Healthy`] means that the replacement is finished.

@@ -90,7 +90,7 @@ async fn a_member_that_lost_its_volume_is_repaired_while_clients_write() {
     let (members, first) = (etcd.members(), MemberName::new("etcd-0").unwrap());
     let refused =
         members.restart(&first, &members.inspect(&first).await.unwrap()).await.unwrap_err();
-    assert!(refused.to_string().contains("deleted its volume claim"), "{refused}");
+    assert!(refused.to_string().contains("deleted the member's volume claim"), "{refused}");
 
     // The reason is an annotation of the Lease, which people can change, too.
     let logbook = executor.logbook().unwrap();

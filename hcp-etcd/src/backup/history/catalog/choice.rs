@@ -223,7 +223,7 @@ impl BackupCatalog {
             return Ok(());
         };
         let problem = format!(
-            "etcd has lost data after {time:.3}, so its revisions have begun again; choose a time instead of a revision"
+            "etcd has lost data after {time:.3}, so its revisions have restarted from a lower number; choose a time instead of a revision"
         );
         Err(not_recorded(problem, None))
     }

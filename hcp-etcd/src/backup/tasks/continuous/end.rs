@@ -32,7 +32,9 @@ pub(super) enum Gap {
 impl fmt::Display for Gap {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::Compacted => "etcd has compacted revisions that the recorder needs",
+            Self::Compacted => {
+                "etcd has compacted revisions that the recorder needs for the continuous backup"
+            }
             Self::DataLost => "etcd has LOST DATA",
             Self::OtherHistory => {
                 "etcd's history differs from the recorded history, as after a restore"

@@ -298,13 +298,14 @@ impl Recorder {
             return;
         }
         let cause =
-            "the store or etcd did not answer while the recorder was shutting down".to_owned();
+            "the store or etcd did not answer while the continuous backup was shutting down"
+                .to_owned();
         if (self.log_filter)(&not_recorded(cause, None)) {
             warn!(
                 name: "writes-unrecorded",
                 hosted_cluster = self.label,
                 recorded_until = proved.map(display),
-                "the recording has stopped, and later writes are not recorded"
+                "the continuous backup has stopped, and later writes are not recorded"
             );
         }
     }
@@ -313,7 +314,7 @@ impl Recorder {
         let Some(cursor) = self.memory().cursor.clone() else { return };
         let proof = LastProof::new(&cursor.chain, cursor.revision(), cursor.proved);
         if let Err(error) = self.store.put_record(&LastProof::path(&self.cluster), &proof).await {
-            warn!(hosted_cluster = self.label, %error, "the recording ends at the last stored segment; later changes are not recorded");
+            warn!(hosted_cluster = self.label, %error, "the continuous backup ends with the last file of changes that was stored; later changes are not recorded");
         }
     }
 
@@ -451,8 +452,10 @@ impl Recorder {
 
     fn report_gap(&self, why: Gap) {
         warn!(hosted_cluster = self.label, %why, "the recording has a gap");
-        let gap =
-            not_recorded(format!("{why}, so a new recovery window begins with a new backup"), None);
+        let gap = not_recorded(
+            format!("{why}, so a new point-in-time recovery window begins with a new backup"),
+            None,
+        );
         self.state.send_modify(|state| state.problem = Some(Arc::new(gap)));
     }
 
@@ -468,7 +471,7 @@ impl Recorder {
             warn!(
                 hosted_cluster = self.label,
                 error = &*error as &dyn Error,
-                "the recording is suspended, and will be retried"
+                "the continuous backup is suspended, and will be retried"
             );
         }
         if matches!(*error, BackupError::Store { .. } | BackupError::File { .. })

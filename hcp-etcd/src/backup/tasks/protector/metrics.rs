@@ -36,7 +36,7 @@ impl ProtectorMetrics {
         let all = Self { etcd, problems: Family::default(), ready: Family::default() };
         let help = "The number of problems for each reason that has any";
         registry.register("hcp_problems", help, all.problems.clone());
-        let help = "1 while the changes of a cluster reach the store";
+        let help = "1 while the continuous backup writes a cluster's changes to the backup store";
         registry.register("hcp_protector_ready", help, all.ready.clone());
         let help = "Always 0; its absence shows that this program is down";
         registry.register("hcp_stale", help, ConstGauge::new(0_i64));

@@ -139,7 +139,7 @@ impl Seen {
             problems.push(Reason::BackupMissing.with("a backup is overdue"));
         }
         problems.extend(self.newest.iter().flat_map(|newest| &newest.unsaved_keys).map(|key| {
-            Reason::BackupIncomplete.with(format_args!("some values cannot be read without the encryption key {}; save the key outside the backup store, and name it as a saved key", key.name.escape_debug()))
+            Reason::BackupIncomplete.with(format_args!("some values cannot be read without the encryption key {}; save the key outside the backup store, and name it as a saved key in the backup settings", key.name.escape_debug()))
         }));
         problems
             .extend(self.obstacle.iter().map(|obstacle| Reason::BackupIncomplete.with(obstacle)));
@@ -148,7 +148,10 @@ impl Seen {
             && proved.is_some_and(|proved| now < after(proved, period * 2 + SLACK));
         if is_late || problem.is_some() {
             let why = problem.as_deref().map_or_else(
-                || "the recorder has not confirmed recently that all changes are stored".to_owned(),
+                || {
+                    "the continuous backup has not confirmed recently that all changes are stored"
+                        .to_owned()
+                },
                 causes,
             );
             problems.push(Reason::RecordingBehind.with(why));

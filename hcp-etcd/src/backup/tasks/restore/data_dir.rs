@@ -32,7 +32,9 @@ pub struct HostOptions {
     /// All members with their peer URLs. If it is empty, they are those in the backup; a copy then
     /// has only this member, at `http://localhost:2380`. Default: empty.
     pub members: Vec<(MemberName, EtcdUrl)>,
-    /// The user id and the group id with which etcd runs. `None` takes those of the old data. Default: `None`.
+    /// The user id and the group id with which etcd runs. `None` takes those of the old data.
+    /// Without old data, as on a new disk, you must set this field, unless the data directory (or
+    /// its parent, if the directory is missing) belongs to a user other than root. Default: `None`.
     pub owner: Option<(u32, u32)>,
     /// The [`run`](crate::backup::HostRestored::run) of the first host. It is only needed if the hosts share no
     /// store that they can write. Default: `None`.

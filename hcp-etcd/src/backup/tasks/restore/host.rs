@@ -27,11 +27,15 @@ use crate::topology::{EtcdUrl, MemberName};
 /// If a majority of the old members still answers at other addresses, the restore creates [a
 /// copy](RestoreRequest::is_copy) beside the original cluster, and the plan says so.
 ///
+/// The revision of the restored etcd is far higher than before, so that clients that watch must
+/// list again. Restart the Kubernetes API servers after the restore.
+///
 /// ```no_run
 /// use hcp_etcd::backup::{BackupStore, HostOptions, HostRestore, RestoreRequest};
 ///
 /// # async fn example(store: BackupStore) -> Result<(), Box<dyn std::error::Error>> {
-/// let host = HostOptions::new("etcd-0".parse()?, "/var/lib/etcd");
+/// let mut host = HostOptions::new("etcd-0".parse()?, "/var/lib/etcd");
+/// host.owner = Some((0, 0)); // etcd's user id and group id; required on a new disk
 /// let plan = HostRestore::plan(&store, RestoreRequest::new("main"), host).await?;
 /// println!("{plan}");
 /// println!("{}", plan.run().await?); // says when etcd may be started
@@ -43,9 +47,13 @@ use crate::topology::{EtcdUrl, MemberName};
 /// [`RestoreRequest`] and [`HostOptions`] change these defaults:
 ///
 /// - The newest data in the store are restored, including recorded changes.
-/// - The restore is refused if this host's member has newer data than the store.
+/// - The restore is refused if this host's member has newer data than the store. Only the member's
+///   database is compared. After a crash, the last acknowledged writes may be only in the
+///   write-ahead log: such writes cause no refusal, are not restored, and stay with the old data.
 /// - The new cluster has the members and peer URLs that the backup lists.
-/// - The new files get the same owner as the old data.
+/// - The new files get the same owner as the old data. Without old data, as on a new disk, you
+///   must set [`HostOptions::owner`], unless the data directory (or its parent, if the directory
+///   is missing) belongs to a user other than root, who then becomes the owner.
 /// - The write-ahead log is in the data directory.
 #[derive(Debug, Serialize)]
 pub struct HostRestore {
@@ -192,8 +200,8 @@ impl HostRestore {
 
     /// Backs up the data directory of this host's member, which must be stopped. Use this method if
     /// the member is a *survivor*, which has newer data than the store. If the other backups are
-    /// encrypted and the store has no recipients, the backup is encrypted to the store's
-    /// identities.
+    /// encrypted and the store has no recipients, the backup is encrypted to the public keys of the
+    /// store's `age` private keys.
     ///
     /// # Errors
     /// The errors of [`BackupStore::import`].
@@ -207,7 +215,8 @@ impl HostRestore {
         store.import_survivor(cluster, &host.database(), &options).await
     }
 
-    /// Returns `true` if this host's member already has the data from this restore.
+    /// Returns `true` if this host's member already has the data from this restore, for example
+    /// because an earlier attempt has written the data.
     #[must_use]
     pub const fn is_restored(&self) -> bool {
         self.is_restored
@@ -266,7 +275,7 @@ impl HostRestore {
     async fn agree(&mut self) -> Result<Option<String>, BackupError> {
         let Some(number) = self.number else {
             let why = if self.is_copy {
-                "a copy writes nothing to the store"
+                "the restore of a copy beside the original etcd writes nothing to the backup store"
             } else if self.host.run.is_some() {
                 "the run id was given"
             } else {
@@ -349,7 +358,7 @@ impl fmt::Display for HostRestore {
             }
         }
         if self.is_copy {
-            return f.write_str("The original and the store stay unchanged. Any old data stay in the data directory.");
+            return f.write_str("The original etcd cluster and the backup store stay unchanged. Any old data stay in the data directory.");
         }
         f.write_str(if self.has_old_data { "All later writes are lost. The old data stay in the data directory." } else { "All later writes are lost. No old data were found: make sure that etcd uses this data directory, and has no --wal-dir that you have not named." })
     }

@@ -55,8 +55,9 @@ impl fmt::Display for HostRestored {
             ),
             Some(why) => write!(
                 f,
-                "\nThe store cannot tell whether these members are restored: {missing} ({why}).\n\
-                 Start etcd only when each host has printed the run {run}; hosts with a different run id will not form a cluster with this host."
+                "\nThe backup store does not show whether these members are restored: {missing} \
+                 ({why}).\nStart etcd only when each host has printed the run {run}; hosts with a \
+                 different run id will not form a cluster with this host."
             ),
         }
     }
@@ -76,8 +77,9 @@ impl HostRestored {
         }
         if self.is_copy {
             return f.write_str(
-                "\nAll members are restored, as a copy. Start etcd with this data directory.\n\
-                 The store is unchanged. If you back up the copy, give it another name in the store.",
+                "\nAll members are restored, as a copy of the original cluster. Start etcd with \
+                 this data directory.\nThe store is unchanged. If you back up the copy, give it \
+                 another name in the store.",
             );
         }
         write!(

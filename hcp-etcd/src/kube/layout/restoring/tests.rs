@@ -40,7 +40,7 @@ fn any_other_set_is_refused_with_one_reason() {
         (VCLUSTER, "- etcd\n", "- /start.sh\n", "a script"),
         (VCLUSTER, "- etcd\n", "- etcd\n        - --wal-dir=/wal\n", "--wal-dir"),
         (KAMAJI, "--data-dir=/var/run/etcd", "--data-dir=/tmp", "volumeClaimTemplates"),
-        (KAMAJI, "replicas: 3", "replicas: 5", "exactly its pods"),
+        (KAMAJI, "replicas: 3", "replicas: 5", "exactly the StatefulSet's pods"),
         (PLAIN, "/data/wal", "/data", "--wal-dir"),
         (PLAIN, "/data/wal", "/data/../wal", "--wal-dir"),
         (PLAIN, "/data/wal", "/data/member/log", "--wal-dir"),

@@ -58,7 +58,7 @@ impl Helper {
             .find_map(|condition| condition.message.as_deref());
         Self::Waiting(format!(
             "is not ready{place}: {}",
-            one_line(unmet.unwrap_or("see its events, and check its node"))
+            one_line(unmet.unwrap_or("see the pod's events, and check its node"))
         ))
     }
 }

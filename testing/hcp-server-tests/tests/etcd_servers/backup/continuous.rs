@@ -369,7 +369,8 @@ async fn a_stopped_recorder_stores_the_last_write_and_the_time_without_it_is_ref
     Running::start(&store, &client).caught_up().await;
     let refused = store.fold(PROD, Moment::Time(during)).await.unwrap_err().to_string();
     assert!(
-        refused.contains("no recorder was running") && refused.ends_with(&format!("is {last}")),
+        refused.contains("no continuous backup was running")
+            && refused.ends_with(&format!("is {last}")),
         "{refused}"
     );
 }

@@ -144,9 +144,10 @@ async fn each_recipient_opens_a_backup_and_another_key_is_named() {
     for key in [first.1, second.1] {
         store.clone().with_identities(key).copy_to(&backup, &mut sink()).await.unwrap();
     }
-    for (store, expected) in
-        [(store.clone(), "no identity"), (store.with_identities(other.1), "is that of age1")]
-    {
+    for (store, expected) in [
+        (store.clone(), "no identity"),
+        (store.with_identities(other.1), "private key (age identity) belongs to age1"),
+    ] {
         let error = store.fetch(&backup, &directory.path().join("copy")).await.unwrap_err();
         assert!(
             matches!(error, BackupError::Key { .. }) && error.to_string().contains(expected),

@@ -130,7 +130,7 @@ async fn a_cut_or_foreign_file_is_refused() {
     let mut big_endian = DATABASE.to_vec();
     big_endian[16..20].reverse();
     let error = import(&big_endian).await.unwrap_err().to_string();
-    assert!(error.contains("machine of that kind") && !error.contains("fetch"), "{error}");
+    assert!(error.contains("machine with that byte order") && !error.contains("fetch"), "{error}");
 }
 
 mod archives {

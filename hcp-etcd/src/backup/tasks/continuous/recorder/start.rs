@@ -112,7 +112,7 @@ impl Recorder {
             }
             Err(error @ BackupError::Store { .. }) => Err(error),
             Err(error) => {
-                warn!(%error, "this chain of recorded changes cannot be continued");
+                warn!(%error, "the continuous backup cannot continue this series of recorded changes");
                 Ok(None)
             }
         }
@@ -179,7 +179,7 @@ impl Recorder {
         info!(
             hosted_cluster = self.label,
             is_taken = taken.is_ok(),
-            "a new chain of recorded changes needs a new backup first"
+            "the continuous backup needs a new snapshot backup before it can start a new series of recorded changes"
         );
         let base = taken?;
         self.store_step(&base, earlier).await?;

@@ -75,7 +75,7 @@ async fn a_time_at_which_the_recorder_was_frozen_is_refused() {
     sleep(Duration::from_millis(10)).await;
     run_until(written).await;
     let refused = store.fold(PROD, Moment::Time(during)).await.unwrap_err();
-    assert!(refused.to_string().contains("no recorder was running"), "{refused}");
+    assert!(refused.to_string().contains("no continuous backup was running"), "{refused}");
     assert_eq!(store.fold(PROD, Moment::Revision(written)).await.unwrap().keys, 2);
 }
 
