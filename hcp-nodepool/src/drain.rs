@@ -175,7 +175,7 @@ fn step_schema(_: &mut SchemaGenerator) -> Schema {
 /// assert_eq!(drain.evictions().count(), 0);
 /// assert_eq!(
 ///     drain.to_string(),
-///     "waits for shop/db-0 (PodDisruptionBudget db allows no disruption) (1 of its 1 pods are healthy, and 1 must be)",
+///     "waits for shop/db-0 (PodDisruptionBudget db allows no disruption) (1 of its 1 pods are healthy, and 1 must stay healthy)",
 /// );
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
@@ -409,17 +409,23 @@ impl<'a> Budgets<'a> {
         let mut conditions = budget.status.iter().flat_map(|status| &status.conditions).flatten();
         if let Some(failure) = conditions.find(|condition| condition.reason == "SyncFailed") {
             let message: String = redact::text(&failure.message).chars().take(QUOTED).collect();
-            return Some(format!("Kubernetes cannot compute the budget: SyncFailed: {message}"));
+            return Some(format!(
+                "Kubernetes cannot compute the PodDisruptionBudget: SyncFailed: {message}"
+            ));
         }
         let Some(status) = budget.status.as_ref().filter(|_| is_counted(budget)) else {
-            return Some("the disruption controller has not processed this budget yet".to_owned());
+            return Some(
+                "the disruption controller has not processed this PodDisruptionBudget yet"
+                    .to_owned(),
+            );
         };
         let healthy = count(status.current_healthy);
         let expected = count(status.expected_pods);
         let desired = count(status.desired_healthy);
         // Otherwise, other evictions have used up the budget, and its numbers would mislead.
-        (healthy <= desired)
-            .then(|| format!("{healthy} of its {expected} pods are healthy, and {desired} must be"))
+        (healthy <= desired).then(|| {
+            format!("{healthy} of its {expected} pods are healthy, and {desired} must stay healthy")
+        })
     }
 
     /// Decides as the API server does for an eviction.

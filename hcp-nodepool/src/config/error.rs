@@ -60,7 +60,9 @@ pub enum ConfigError {
         cause: String,
     },
     /// One of two states lacks the hosted cluster or its SSH key, so that their changes are unknown.
-    #[error("{object} is only in the old or only in the new objects; add it to both")]
+    #[error(
+        "{object} is only in the old or only in the new objects; add the object to both inputs"
+    )]
     OneSided {
         /// The kind and the name.
         object: String,

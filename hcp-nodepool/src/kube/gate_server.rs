@@ -22,7 +22,7 @@ pub(super) async fn waits_for(node: &Node, is_server: &Selects, client: &Client)
             Ok(_) => {}
             Err(error) => tracing::warn!(
                 error = &error as &dyn Error,
-                "cannot list the pods that answer the gate's check, so the gate stays closed"
+                "cannot list the pods that answer a check before the drain (a gate), so the check counts as failed and the drain waits"
             ),
         }
     }

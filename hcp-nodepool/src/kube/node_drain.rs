@@ -109,7 +109,8 @@ impl NodeDrain {
         }
     }
 
-    /// Creates a [plain](Self::plain) drain that also takes every [`Precaution`].
+    /// Creates a [plain](Self::plain) drain with all additional safeguards turned on: see
+    /// [`Precaution`].
     #[must_use]
     pub fn new(client: Client, owner: impl Into<String>) -> Self {
         use Precaution::{BlockScaleDown, GiveBack, HoldNeighbours, RefuseHopeless};
@@ -134,9 +135,9 @@ impl NodeDrain {
     }
 
     /// Sets a drain timeout, like `nodeDrainTimeout`: if pods are left after this time, the drain
-    /// ends as [`Incomplete`](DrainPhase::Incomplete). A drain with a timeout is never refused,
-    /// never uncordons for lack of progress, and delays no eviction for the sake of blocked pods.
-    /// Default, and the meaning of 0: no timeout.
+    /// ends as [`Incomplete`](DrainPhase::Incomplete). A drain with a timeout starts even if some
+    /// pods can never be evicted, never uncordons the node for lack of progress, and evicts the
+    /// other pods without waiting for the blocked pods. Default, and the meaning of 0: no timeout.
     ///
     /// The timeout is paused while nobody calls the drain, so call again after
     /// [`DrainOutcome::again_after`].
@@ -189,8 +190,9 @@ impl NodeDrain {
         self
     }
 
-    /// Adds a [`Gate`], a check of your own. While the check fails, the drain neither cordons the
-    /// node nor reports the node as drained. Each call adds a gate. Default: none.
+    /// Adds a [`Gate`], a check of your own, such as "no critical alert fires". While the check
+    /// fails, the drain neither cordons the node nor reports the node as drained. Each call adds a
+    /// gate. Default: none.
     #[must_use]
     pub fn with_gate(mut self, gate: Gate) -> Self {
         self.pod_choice.servers.extend(gate.is_server.clone());
@@ -272,8 +274,9 @@ impl NodeDrain {
         Ok(self.take_turns(node, |turn| report(&turn.outcome)).await?.outcome)
     }
 
-    /// Advances the drain without waiting for its end: cordons, evicts or uncordons as needed, and
-    /// returns. Call this from your `reconcile`, and again after [`DrainOutcome::recheck_after`].
+    /// Runs one step of the drain, without waiting for the drain to finish: cordons, evicts or
+    /// uncordons as needed, and returns. Call this from your `reconcile`, and again after
+    /// [`DrainOutcome::recheck_after`].
     ///
     /// # Errors
     ///
@@ -282,8 +285,9 @@ impl NodeDrain {
         Ok(self.bounded_turn(node, now).await?.outcome)
     }
 
-    /// Returns what a drain would do with each pod, and changes nothing. Gates are checked, but
-    /// admission webhooks are not. The phase is [`DrainPhase::Planned`] or [`DrainPhase::Refused`].
+    /// Returns what a drain would do with each pod, and changes nothing. Your own checks
+    /// ([`Gate`]s) are run, but admission webhooks are not. The phase is [`DrainPhase::Planned`] or
+    /// [`DrainPhase::Refused`].
     ///
     /// # Errors
     ///
@@ -338,7 +342,8 @@ impl NodeDrain {
     }
 
     /// Uncordons the node, and removes all traces of the drain. A cordon that somebody else has set
-    /// stays, also if that person first lifted this drain's cordon.
+    /// stays, even if that person has uncordoned the node during this drain and then cordoned the
+    /// node again.
     ///
     /// # Errors
     ///

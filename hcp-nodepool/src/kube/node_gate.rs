@@ -73,9 +73,9 @@ pub(super) enum Stage {
 }
 
 impl Gate {
-    /// Creates a gate from the check `ask`, which gets the node to drain. The gate is closed while
-    /// `ask` returns an error, or exceeds the timeout of 20 seconds. For an async closure that
-    /// captures values, use [`Self::from_fn`].
+    /// Creates a gate from the check `ask`, which gets the node to drain. The gate is closed, so
+    /// that the drain waits, while `ask` returns an error, or exceeds the timeout of 20 seconds.
+    /// For an async closure that captures values, use [`Self::from_fn`].
     pub fn new<F>(name: impl Into<String>, ask: impl Fn(Node) -> F + Send + Sync + 'static) -> Self
     where
         F: Future<Output = Result<(), String>> + Send + 'static,
@@ -144,15 +144,18 @@ impl Gate {
         self
     }
 
-    /// Runs the gate's check for this node, and returns `Ok` if the gate is open. With the client
-    /// `cluster`, the check can look up the node's pods.
+    /// Runs the gate's check for this node, and returns `Ok` if the check passes. If you pass a
+    /// Kubernetes client as `cluster`, the check can look up the node's pods.
     ///
     /// # Errors
     ///
     /// The gate is not open, or has not answered within 20 seconds.
     pub async fn ask(&self, node: &Node, cluster: Option<&Client>) -> Result<(), GateError> {
         let late = |_| {
-            GateError::Closed(format!("it has not answered within {} seconds", TIMEOUT.as_secs()))
+            GateError::Closed(format!(
+                "the check has not answered within {} seconds",
+                TIMEOUT.as_secs()
+            ))
         };
         timeout(TIMEOUT, (self.ask)(node.clone(), cluster.cloned())).await.map_err(late)?
     }
@@ -171,7 +174,8 @@ pub(super) async fn pass(
     let mut warnings = Vec::new();
     for gate in gates.iter().filter(|gate| gate.only_stage.is_none_or(|only| only == stage)) {
         let left = limit.map_or(Duration::MAX, |limit| limit.saturating_sub(began.elapsed()));
-        let late = |_| Err(GateError::Closed("it has not answered by the deadline".to_owned()));
+        let late =
+            |_| Err(GateError::Closed("the check has not answered by the deadline".to_owned()));
         let answer = timeout(left, gate.ask(node, Some(client))).await.unwrap_or_else(late);
         let Err(error) = answer else { continue };
         let is_excused = match (stage, &error, &gate.is_server) {

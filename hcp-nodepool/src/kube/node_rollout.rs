@@ -171,16 +171,17 @@ impl NodeRollout {
     }
 
     /// Sets how many nodes may be unavailable at once, and the other limits. The strategy must use
-    /// [`Update::InPlace`], without repairs. Default: one node at a time, with a deadline of 30
-    /// minutes.
+    /// [`Update::InPlace`], and must not set `repair_after`. Default: one node at a time, with 30
+    /// minutes for each node to become ready.
     #[must_use]
     pub fn with_strategy(mut self, strategy: Strategy) -> Self {
         self.strategy = strategy;
         self
     }
 
-    /// Sets a drain timeout, like `nodeDrainTimeout`: after this time, the node is returned for its
-    /// update although pods are left. This overrides `PodDisruptionBudget`s. Default: no timeout.
+    /// Sets a drain timeout, like `nodeDrainTimeout`: after this time, the rollout stops waiting
+    /// for evictions, and lets your code update the node although pods still run on the node. This
+    /// overrides `PodDisruptionBudget`s. Default: no timeout.
     #[must_use]
     pub fn with_force_after(mut self, time: Duration) -> Self {
         self.drain = self.drain.with_force_after(time);
@@ -204,9 +205,9 @@ impl NodeRollout {
         self
     }
 
-    /// Sets how long a drain may make no progress, or wait for a gate. After this time, the rollout
-    /// uncordons the node, and drains other nodes first. Default: ten minutes. See
-    /// [`NodeDrain::with_give_back_after`].
+    /// Sets how long a drain may make no progress, or wait for one of your checks (a [`Gate`]).
+    /// After this time, the rollout uncordons the node, and drains other nodes first. Default: ten
+    /// minutes. See [`NodeDrain::with_give_back_after`].
     #[must_use]
     pub fn with_give_back_after(mut self, time: Duration) -> Self {
         self.drain = self.drain.with_give_back_after(time);
@@ -280,8 +281,8 @@ impl NodeRollout {
         self
     }
 
-    /// Sets the timeout after which a node's update counts as lost, and is requested again.
-    /// Default: ten minutes.
+    /// Sets the timeout after which a drained node that shows no sign of its update is handed to
+    /// your code for the update again. Default: ten minutes.
     ///
     /// A process may die after getting a node and before updating the node. So a second
     /// `NodeRollout` returns the node again if the first rollout has taken no step for this time,
@@ -398,7 +399,7 @@ impl NodeRollout {
                     _ => "repair and update the node",
                 };
                 return Err(ControllerError::Refused(format!(
-                    "rollout {} has stopped: {}; {repair}, or use `call_off`; then start the rollout again",
+                    "rollout {} has stopped: {}; {repair}, or use `call_off` to abort the rollout; then start the rollout again",
                     self.name, stop.rule
                 )));
             }
@@ -413,9 +414,10 @@ impl NodeRollout {
     }
 
     /// Advances the rollout without waiting: cordons, evicts and uncordons as needed, and returns.
-    /// Call this from your own loop, and again at [`Plan::look_again`]. Each call may use a new
-    /// `NodeRollout`. But dropping a `NodeRollout` cancels its unanswered evictions, and starts the
-    /// [lost-update timeout](Self::with_lost_update_timeout).
+    /// Call this from your own loop, and again at [`Plan::look_again`]. The progress is stored in
+    /// the cluster, so each call may use a new `NodeRollout` value. But dropping a `NodeRollout`
+    /// cancels its unanswered evictions, and starts the [lost-update
+    /// timeout](Self::with_lost_update_timeout).
     ///
     /// # Errors
     ///

@@ -270,10 +270,10 @@ impl Rule for RolloutRule {
             Self::Paused { .. } => "the rollout resumes when the pause ends",
             Self::WindowClosed { .. } => "wait, or change the maintenance windows",
             Self::NotReady { revision, .. } if revision == NEW => {
-                "repair and update the node, or call the rollout off"
+                "repair and update the node, or abort the rollout"
             }
             Self::NotReady { .. } => {
-                "set the earlier release and configuration again, or repair the node"
+                "roll the NodePool back to the earlier release and configuration, or repair the node"
             }
             Self::DrainBlocked { ends: Some(end), .. } => {
                 return format!(
@@ -290,14 +290,14 @@ impl Rule for RolloutRule {
             Self::TooManyBroken { .. } => {
                 "check the network between the nodes and the control plane"
             }
-            Self::OldMachine { .. } => "delete the machine to get a new one",
+            Self::OldMachine { .. } => "delete the machine to get a new machine with the current settings",
             Self::NotAccepted { .. } => "if this lasts, correct the NodePool, or read the log of the HyperShift operator",
-            Self::NoProgress { .. } => "check that Cluster API runs; if new machines fail one after the other, set the earlier release and configuration again",
+            Self::NoProgress { .. } => "check that Cluster API runs; if new machines fail one after the other, roll the NodePool back to the earlier release and configuration",
             Self::DrainLimit { .. } => "wait, or raise the limits on concurrent drains; the drain of a paused pool counts until you uncordon its node",
             Self::WaitsFor { state: FOR_A_PERSON, .. } => "delete its machine when the node may be replaced, or set `update: {rolling: {maxSurge: 0, maxUnavailable: 1}}` in the annotation hcp-nodepool/strategy",
             Self::NoDaemon { .. } => "choose the update `rolling`, or run a daemon that reports in the node's annotation machineconfiguration.openshift.io/state; HyperShift starts none for this pool",
             Self::AutoscalerMayDrain => "set spec.autoScaling.min to spec.autoScaling.max until the rollout has finished",
-            Self::WaitsFor { .. } => "look at the machine if this takes long",
+            Self::WaitsFor { .. } => "look at the node's Machine if this takes long",
             Self::ControlPlane { .. } => "if this lasts, bring that node back into service",
             Self::PodsProtected { .. } => "save the data of these pods, and delete the pods",
             Self::PodsStay { .. } => "expect downtime of these pods if the node reboots",
@@ -306,20 +306,21 @@ impl Rule for RolloutRule {
             Self::OtherReplica => "wait; the lock of a killed replica of this program expires after 30 seconds",
             Self::WorkloadDegraded { .. } => "if this lasts, repair these pods; do not loosen the PodDisruptionBudget, which protects the remaining pods",
             Self::DrainHopeless { .. } => "add a node for these pods; if an autoscaler would add the node, use `without(Precaution::RefuseHopeless)`; or accept their downtime, and leave them on the node with `with_spared_pods`",
-            Self::DrainPostponed { .. } => "remove that cause: repair or move these pods, or correct their PodDisruptionBudget; other nodes go first",
+            Self::DrainPostponed { .. } => "remove that cause: repair or move these pods, or correct their PodDisruptionBudget; other nodes are drained first",
             Self::WorkloadDown { is_awaited: true, .. } => "if this lasts, repair the workload, or exempt it with `with_exempt_pods`; no further node is drained until then",
             Self::WorkloadDown { .. } => "check the workload; the rollout does not wait for it, because it has no PodDisruptionBudget",
             Self::WorkloadUnchecked { .. } => "check the workload; for Deployments, StatefulSets and ReplicaSets, the permission `get` lets the rollout check this itself",
-            Self::GateClosed { .. } => "remove that cause, and the drain resumes; if the drain itself closes the gate, use `Gate::only_before_cordon`; if the gate waits for the cordon, use `Gate::only_after_drain`",
-            Self::GateUnanswered { .. } => "check that the server that answers the gate's check returns after the update; no further node is cordoned until then",
+            Self::GateClosed { .. } => "remove that cause, and the drain resumes; if the drain itself makes the gate's check fail, use `Gate::only_before_cordon`; if the gate waits for the cordon, use `Gate::only_after_drain`",
+            Self::GateUnanswered { .. } => "check that the server that answers the check (gate) that guards each drain returns after the update; no further node is cordoned until then",
             Self::LastReadyPod { .. } => "wait; to wait without a timeout, give the workload a PodDisruptionBudget, and to evict at once, use `with_exempt_pods`",
-            Self::OtherRollout { .. } => "wait, or call the other rollout off; do not uncordon the node, which may be rebooting",
+            Self::OtherRollout { .. } => "wait, or abort the other rollout; do not uncordon the node, which may be rebooting",
         }
         .into()
     }
 }
 
 impl fmt::Display for RolloutRule {
+    #[expect(clippy::too_many_lines, reason = "a table: one sentence for each rule")]
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::DrainHopeless { node, budget } => write!(
@@ -328,7 +329,7 @@ impl fmt::Display for RolloutRule {
             ),
             Self::DrainPostponed { node, cause, until } => write!(
                 f,
-                "the drain of {node} is undone and postponed, until {until:.0} at the latest, because {}",
+                "the drain of {node} is cancelled (the node is uncordoned) and postponed, until {until:.0} at the latest, because {}",
                 Printable::new(cause)
             ),
             Self::WorkloadDown { workload, pods, .. } => {
@@ -346,7 +347,7 @@ impl fmt::Display for RolloutRule {
             Self::GateClosed { gate, why } => write!(f, "the gate {gate} is closed: {why}"),
             Self::GateUnanswered { gate, why } => write!(
                 f,
-                "the gate {gate} is passed without an answer, because the server that answers its check cannot run until the drained node is back: {why}"
+                "the gate {gate} (a check that guards each drain) is skipped, because the server that answers its check cannot run until the drained node is back: {why}"
             ),
             Self::OtherRollout { node, rollout } => {
                 write!(f, "the rollout {} keeps {node} out of service", Printable::new(rollout))
@@ -366,22 +367,30 @@ impl fmt::Display for RolloutRule {
                 )
             }
             Self::UpdateRepeated { node } => {
-                write!(f, "{node} shows no sign of its update, so the update is requested again")
+                write!(
+                    f,
+                    "{node} shows no sign that its update has started, so the update is requested again"
+                )
             }
-            Self::OtherReplica => f.write_str("another replica of this program takes this step"),
+            Self::OtherReplica => {
+                f.write_str("another replica of this program takes this step of the rollout")
+            }
             Self::WorkloadDegraded { budget, pods } => {
                 write!(f, "PodDisruptionBudget {budget} has fewer ready pods than before")?;
                 if pods.is_empty() { Ok(()) } else { write!(f, "; not ready: {}", few(pods)) }
             }
             Self::NoProgress { since } => {
-                write!(f, "no further node has come into service or has left since {since:.0}")
+                write!(
+                    f,
+                    "the rollout has made no progress: no further node has come into service or has left since {since:.0}"
+                )
             }
             Self::NoDaemon { node, count } => {
-                write!(f, "no daemon would update {node} in place")?;
+                write!(f, "no machine config daemon would update {node} in place")?;
                 write_rest(f, None, *count)
             }
             Self::AutoscalerMayDrain => f.write_str(
-                "if the autoscaler removes a new node, Cluster API drains an old one at once",
+                "if the autoscaler removes a new node, Cluster API drains an old node at once",
             ),
             Self::Paused { by } => write!(f, "paused by {by}"),
             Self::WindowClosed { opens } => {
@@ -412,7 +421,7 @@ impl fmt::Display for RolloutRule {
                 write!(f, "HyperShift has not accepted the latest change: {why}")
             }
             Self::DrainLimit { other } => {
-                f.write_str("no more nodes may be drained at the same time")?;
+                f.write_str("no more nodes may be drained at the same time (concurrency limit)")?;
                 other.iter().try_for_each(|(node, since)| {
                     write!(f, ", and {node} of another pool is being drained since {since:.0}")
                 })

@@ -40,7 +40,7 @@ fn strategy() -> Schema {
         schema
     };
     json_schema!({
-        "description": "The way in which nodes change, and its limits.",
+        "description": "How nodes are updated, and how many at once.",
         "type": "object",
         "properties": {
             "update": update(),

@@ -194,12 +194,12 @@ impl Strategy {
         }
         if strategy.deadline.is_zero() || strategy.repair_after.is_some_and(|it| it.is_zero()) {
             return Err(wrong(
-                &"a time of 0s is over before a node can become ready; write one such as 30m, or `repairAfter: null` for no repairs",
+                &"a time of 0s is over before a node can become ready; write a duration such as 30m, or `repairAfter: null` for no repairs",
             ));
         }
         if [strategy.max_drains, strategy.max_drains_per_zone].contains(&Some(0)) {
             return Err(wrong(
-                &"a limit of 0 drains holds every node back; write 1 or more, or pause the pool",
+                &"a limit of 0 drains would never let a node be drained; write 1 or more, or pause the pool",
             ));
         }
         Ok(strategy)
@@ -235,7 +235,7 @@ impl Strategy {
                     return Err(StrategyError::new(
                         pool,
                         STARTUP_TIMEOUT,
-                        &"new machines need a deadline; write a long one, such as 24h",
+                        &"new machines need a deadline; write a long startup timeout, such as 24h",
                     ));
                 }
                 startup.unwrap_or(strategy.deadline)

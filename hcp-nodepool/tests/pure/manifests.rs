@@ -262,7 +262,7 @@ fn a_removed_pool_loses_its_nodes_and_a_cluster_must_be_in_both_states() {
     });
     assert_eq!(
         preview(&before, &manifests(&[workers, cluster])).unwrap_err().to_string(),
-        "HostedCluster clusters/prod is only in the old or only in the new objects; add it to both"
+        "HostedCluster clusters/prod is only in the old or only in the new objects; add the object to both inputs"
     );
 }
 

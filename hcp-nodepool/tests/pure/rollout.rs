@@ -98,7 +98,7 @@ fn a_revision_with_which_no_node_comes_up_stops_the_rollout() {
     assert_eq!(
         plan.findings[0].to_string(),
         "refusal not-ready: d is not ready with new since 2026-03-02T00:00:00Z: kubelet does not start; \
-         set the earlier release and configuration again, or repair the node"
+         roll the NodePool back to the earlier release and configuration, or repair the node"
     );
 }
 
@@ -395,7 +395,7 @@ fn a_rollout_that_waits_says_for_which_node() {
     assert_eq!(does(&waits), [""; 0]);
     assert_eq!(
         waits.findings[0].to_string(),
-        "warning waits-for: a is being deleted: a volume is attached; look at the machine if this takes long"
+        "warning waits-for: a is being deleted: a volume is attached; look at the node's Machine if this takes long"
     );
     let waits = plan(&Strategy::new(Update::OnDelete), 1, vec![node("a", "old", true)]);
     assert_eq!(
@@ -472,7 +472,7 @@ fn the_strategy_of_a_pool_comes_from_its_spec_and_its_annotation() {
     assert!(closed.contains("a maintenance window never opens"), "{closed}");
     for limit in ["maxDrains: 0", "maxDrainsPerZone: 0"] {
         let stuck = strategy(limit).unwrap_err().to_string();
-        assert!(stuck.contains("a limit of 0 drains holds every node back"), "{stuck}");
+        assert!(stuck.contains("a limit of 0 drains would never let a node be drained"), "{stuck}");
     }
     for text in [
         "soak: 10",

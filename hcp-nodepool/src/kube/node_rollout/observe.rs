@@ -61,7 +61,7 @@ impl NodeRollout {
         let (mut observed, machines) = self.pool(&nodes, updates, is_outdated);
         if observed.nodes.is_empty() && !has_begun {
             return Err(ControllerError::Refused(format!(
-                "rollout {} has no nodes; check the cluster of the client, and `with_nodes`",
+                "rollout {} has no nodes; check which cluster the Kubernetes client connects to, and the selection in `with_nodes`",
                 self.name
             )));
         }

@@ -68,7 +68,7 @@ impl Record {
         let map = map.map_err(ControllerError::api(format!("read ConfigMap {place}")))?;
         let stored = map.as_ref().map(Content::parse).transpose().map_err(|cause| {
             ControllerError::Refused(format!(
-                "ConfigMap {place} cannot be read: {cause}; resume with the program that wrote it, or use `call_off` when no node is being updated"
+                "ConfigMap {place} cannot be read: {cause}; resume with the program that wrote the ConfigMap, or use `call_off` to abort the rollout when no node is being updated"
             ))
         })?;
         let stored = stored.unwrap_or_default();

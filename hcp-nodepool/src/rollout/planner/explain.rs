@@ -58,7 +58,7 @@ impl Awaited {
             Self::RefusingPods => "is ready, but accepts no pods",
             Self::Soaking => "is ready, but not for long enough",
             Self::KeptForRollback => {
-                "is drained, and kept until the new nodes have proved to be healthy"
+                "is drained, and is kept for a rollback until the new nodes have proved to be healthy"
             }
             Self::ManualDeletion => FOR_A_PERSON,
         }
@@ -105,7 +105,7 @@ pub(super) fn explain_control_plane(goal: &Goal<'_>) -> Option<Finding<RolloutRu
             _ if other.deleting.is_some() => (Severity::Warning, "it is being deleted"),
             _ if !other.ready => (Severity::Warning, "it is not ready"),
             _ if other.cordoned => (Severity::Warning, "somebody has cordoned it"),
-            _ if other.unhealthy.is_none() => (Severity::Notice, "its soak time is not over"),
+            _ if other.unhealthy.is_none() => (Severity::Notice, "its soak time is not over (the time for which a node must stay ready before the rollout continues)"),
             problem => (Severity::Warning, problem.as_deref().unwrap_or("it is not healthy")),
         };
         let [node, other, problem] = [&*node.name, &other.name, problem].map(str::to_owned);

@@ -209,7 +209,7 @@ async fn the_outcome_quotes_the_budget_and_a_throttling_server() -> Result {
     };
     says("Too many requests").await?;
     site.block_all().await?;
-    says("2 of its 3 pods are healthy, and 2 must be").await?;
+    says("2 of its 3 pods are healthy, and 2 must stay healthy").await?;
     let condition = json!({
         "type": "DisruptionAllowed", "status": "False", "lastTransitionTime": "2027-01-01T00:00:00Z",
         "reason": "SyncFailed", "message": "found no controllers for pod db",
