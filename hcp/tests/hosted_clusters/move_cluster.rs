@@ -1199,14 +1199,20 @@ async fn an_early_way_back_needs_the_data_of_the_source_but_not_all_members() {
         // Nor may the way back start the control plane on the empty etcd.
         change_record(&world.source.env, |record| record["work"]["tail"] = Value::Null).await;
         let refused = world.undo().await.unwrap_err().to_string();
-        assert!(refused.contains("has lost its data during this run"), "{refused}");
+        assert!(
+            refused.contains("has lost its data while this operation was running"),
+            "{refused}"
+        );
         // The same holds if the undo began while etcd was down.
         change_record(&world.source.env, |it| {
             (it["undo"], it["step"]) = (true.into(), "start-source".into());
         })
         .await;
         let refused = world.undo().await.unwrap_err().to_string();
-        assert!(refused.contains("has lost its data during this run"), "{refused}");
+        assert!(
+            refused.contains("has lost its data while this operation was running"),
+            "{refused}"
+        );
     };
     world.with_operators(test).await;
 }

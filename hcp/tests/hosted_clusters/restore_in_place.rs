@@ -369,7 +369,7 @@ async fn a_restore_is_undone_and_the_members_have_their_old_data() {
         .await;
         world.undo().await.unwrap();
         let refused = world.plan(&client).await.unwrap_err().to_string();
-        assert!(refused.contains("has gone back to older ones"), "{refused}");
+        assert!(refused.contains("has gone back to older data"), "{refused}");
     };
     world.with_operators(test.boxed_local()).await;
     world.etcd.wait_ready().await.unwrap();
@@ -620,9 +620,12 @@ async fn the_right_backup_is_restored_once_though_others_meddle() {
         tokio::join!(run, meddle).0.unwrap();
         world.put("later").await;
         let error = (&mut stalled).await.unwrap_err();
-        assert!(error.to_string().contains("record of this run is gone"), "{error}");
+        assert!(
+            error.to_string().contains("progress of this restore, move or recovery is gone"),
+            "{error}"
+        );
         let error = stale.run(|_| ()).await.unwrap_err().to_string();
-        assert!(error.contains("was changed since this plan"), "{error}");
+        assert!(error.contains("was changed since this restore was planned"), "{error}");
     };
     world.with_operators(test.boxed_local()).await;
     assert_eq!(keys(&world.etcd).await, ["before", "later"]);

@@ -111,7 +111,7 @@ async fn the_api_returns_after_two_nodes_are_gone_with_their_volumes() {
     bed.kubectl("cordon node-1").await;
     let found = bed.ctl.ends("backup salvage clusters/prod --yes", 0).await.out;
     assert!(found.contains("its node node-2 does not answer"), "{found}");
-    assert!(found.contains("no running node reaches volume node-3"), "{found}");
+    assert!(found.contains("no running node can mount volume node-3"), "{found}");
     let saving = format!("backup salvage clusters/prod --yes --member {survivor}");
     let saved = bed.ctl.json(&saving).await;
     let id = saved["file"].as_str().unwrap().trim_end_matches(".db");

@@ -53,7 +53,7 @@ impl Bundle {
             || recipient.contains('\n')
         {
             return Err(RunbookError::Refused(
-                "the recipient of a bundle is not a public key; `age-keygen -y` prints one"
+                "the recipient of a bundle (an encrypted export of the cluster) is not a public key; `age-keygen -y` prints one"
                     .to_owned(),
             ));
         }

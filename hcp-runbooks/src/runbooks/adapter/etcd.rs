@@ -66,7 +66,7 @@ pub(super) async fn send_tail(connection: Connection<'_>, base: &Backup) -> Resu
     let source =
         connection.other().etcd().await.map_err(|fault| fault.on(connection.side.other()))?;
     let tail = hcp_etcd::backup::send_tail(base, &source, &connection.etcd().await?).await?;
-    tracing::info!(target: LOG_TARGET, keys = tail.keys, "the destination has the last writes");
+    tracing::info!(target: LOG_TARGET, keys = tail.keys, "etcd on the destination cluster has received the writes that were made since the backup");
     Ok(Outcome::TailSent(Handover { source: tail.original, destination: tail.restored }))
 }
 

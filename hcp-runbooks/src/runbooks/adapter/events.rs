@@ -26,7 +26,7 @@ pub(crate) async fn explain(
     });
     match found.await {
         Ok(lines) => lines.into_iter().max().map(|(_, line)| line),
-        Err(_) => Some("  the Events cannot be listed, so no Warning is shown".to_owned()),
+        Err(_) => Some("  the Events cannot be listed, so no Warning events are shown".to_owned()),
     }
 }
 

@@ -121,14 +121,13 @@ fn why_ended(connection: Connection<'_>, pod: &Pod) -> Refusal {
     Refusal::TrialFailed {
         side: connection.side,
         problem: format!("cannot get the backup: {output}"),
-        remedy: "the members have the same network and no proxy, so they would fail too; send the backup through the API server",
+        remedy: "the etcd members have the same network as this test pod and no proxy, so they would fail too; send the backup through the API server",
         way: NextAction::DeliverThroughApiServer,
     }
 }
 
 fn failed(connection: Connection<'_>, problem: String) -> Refusal {
-    let remedy =
-        "repair the cause and try again, or skip the trial pod if the members are not affected";
+    let remedy = "repair the cause and try again, or skip the trial pod (a test before the API stops) if the etcd members are not affected";
     Refusal::TrialFailed { side: connection.side, problem, remedy, way: NextAction::SkipTrial }
 }
 

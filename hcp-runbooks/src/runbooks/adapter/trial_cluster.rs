@@ -70,7 +70,7 @@ async fn verdict(
             None if gates.iter().all(|gate| is_true(&trial, gate)) => return Ok(None),
             None if begun.elapsed() > VERDICT_TIMEOUT => {
                 return Ok(Some(
-                    "it has not reconciled a paused trial cluster within five minutes".to_owned(),
+                    "the HyperShift operator has not reconciled a paused test HostedCluster within five minutes".to_owned(),
                 ));
             }
             None => failing_since = None,

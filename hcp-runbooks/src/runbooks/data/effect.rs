@@ -267,12 +267,14 @@ impl fmt::Display for Effect {
             Self::StartPreparers(script, members) => {
                 write!(f, "unpack {} beside {}", script.backup.file, joined(members))
             }
-            Self::SwapData(pods) => write!(f, "put the data of {} in place", joined(pods)),
+            Self::SwapData(pods) => write!(f, "switch {} to the restored data", joined(pods)),
             Self::DeletePreparers(pods) => write!(f, "delete {}", joined(pods)),
             Self::SendTail(base) => write!(f, "send the writes since {}", base.file),
             Self::SaveNodes(nodes) => write!(f, "save the Nodes {}", joined(nodes)),
             Self::RecreateNodes(nodes) => write!(f, "create the Nodes {}", joined(nodes)),
-            Self::NoteHeldNodes(cluster, _) => write!(f, "note the held Machines on {cluster}"),
+            Self::NoteHeldNodes(cluster, _) => {
+                write!(f, "record the Machines that stay paused on {cluster}")
+            }
             Self::FenceNode(node) => write!(f, "taint node {node} as out of service"),
             Self::RetainVolume(volume) => write!(f, "keep the data of volume {volume}"),
             Self::DeleteClaim(claim) => write!(f, "delete claim {claim}"),
@@ -281,15 +283,21 @@ impl fmt::Display for Effect {
             Self::ResumeRecoveryJob => f.write_str("resume Job etcd-recovery"),
             Self::SetHandsOff(Some(_)) => f.write_str("forbid automatic repairs of etcd"),
             Self::SetHandsOff(None) => f.write_str("allow automatic repairs of etcd"),
-            Self::AcceptCluster => f.write_str("accept the restored etcd in the repair logbook"),
-            Self::SetRepairHistory(_) => f.write_str("write the old history into the logbook"),
+            Self::AcceptCluster => {
+                f.write_str("record in etcd's repair history that the restored data is correct")
+            }
+            Self::SetRepairHistory(_) => f.write_str("write etcd's earlier repair history back"),
             Self::BackUp => f.write_str("back up etcd"),
             Self::BackUpWhole(_) => f.write_str("back up etcd and the objects of the cluster"),
             Self::WriteBundle(backup, _) => write!(f, "write the bundle for {}", backup.file),
-            Self::RunTrial(backup) => write!(f, "run the trial pod with {}", backup.file),
-            Self::WriteUrl(backup) => write!(f, "write the Secret with the URL of {}", backup.file),
+            Self::RunTrial(backup) => {
+                write!(f, "run a test pod that fetches the backup {}", backup.file)
+            }
+            Self::WriteUrl(backup) => {
+                write!(f, "write the Secret with the download URL of {}", backup.file)
+            }
             Self::SendBackup(backup, pods) => write!(f, "send {} to {}", backup.file, joined(pods)),
-            Self::DeleteUrl => f.write_str("delete the Secret with the URL"),
+            Self::DeleteUrl => f.write_str("delete the Secret with the backup's download URL"),
             Self::AddScript(_) => f.write_str("add the restore script to etcd"),
             Self::RemoveScript => f.write_str("remove the restore script from etcd"),
             Self::DisarmAlarms => f.write_str("disarm the alarms of etcd"),
@@ -303,11 +311,13 @@ impl fmt::Display for Effect {
             Self::CopyRoot(_, root) => write!(f, "copy {root}"),
             Self::CopyPoolStatus(_, pool) => write!(f, "copy the status of {pool}"),
             Self::Mark(object) => write!(f, "mark {object} as a copy"),
-            Self::MarkNamespace => f.write_str("mark the namespace as a copy"),
+            Self::MarkNamespace => f.write_str("mark the namespace as created by this run"),
             Self::ForgetAvailability(cluster) => write!(f, "mark {cluster} as not yet available"),
             Self::LabelPlane(plane, _) => write!(f, "label {plane} for Cluster API"),
             Self::SetOwners(object, _) => write!(f, "set the owners of {object}"),
-            Self::TryCluster(cluster) => write!(f, "let the operator validate a copy of {cluster}"),
+            Self::TryCluster(cluster) => {
+                write!(f, "let the HyperShift operator validate a paused test copy of {cluster}")
+            }
             Self::RestartNetwork(pods) => write!(f, "delete the OVN pods {}", joined(pods)),
             Self::RestartDns => f.write_str("restart Deployment hypershift/external-dns"),
             Self::ChangeHub(cluster, change) => {
@@ -321,7 +331,7 @@ impl fmt::Display for Effect {
             }
             Self::ProtectHosts(objects) => write!(f, "protect the hosts of {}", joined(objects)),
             Self::SaveRoots(roots) => write!(f, "save {}", joined(roots)),
-            Self::DeleteSavedRoots => f.write_str("delete the saved cluster and pools"),
+            Self::DeleteSavedRoots => f.write_str("delete the saved HostedCluster and NodePools"),
             Self::Delete(objects) => write!(f, "delete {}", joined(objects)),
             Self::RemoveRoots(removal) | Self::RemoveSide(removal) | Self::ForgetHosts(removal) => {
                 write!(f, "remove without finalizers: {}", joined(&removal.objects))

@@ -25,7 +25,9 @@ pub enum RunbookError {
     #[error("{0}")]
     Refused(String),
     /// Another process works on the cluster.
-    #[error("{holder} holds the runbook lock of {namespace}; wait until that process has finished")]
+    #[error(
+        "{holder} holds the runbook lock (for restores, moves and recoveries) of {namespace}; wait until that process has finished"
+    )]
     Taken {
         /// The control-plane namespace.
         namespace: String,
@@ -34,7 +36,7 @@ pub enum RunbookError {
     },
     /// A step has made no progress for 15 minutes, or has lasted for an hour.
     #[error(
-        "cannot {step}: {missing}{}repair this and try again, or undo the run if its plan allows that",
+        "cannot {step}: {missing}{}repair this and try again, or undo the operation if its plan allows that",
         if ends_with_command(missing) { "\n" } else { "; " }
     )]
     Stuck {

@@ -79,13 +79,21 @@ impl Recovered {
 impl fmt::Display for Nodes {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::Adopted => "A node that has joined after the backup has no Machine, and appears \
+            Self::Adopted => {
+                "A node that has joined after the backup has no Machine, and appears \
                 only after a restart of its kubelet. Compare the nodes with your instances or \
-                hosts.",
-            Self::Unmanaged => "The hosts stay nodes if they reach the new API, but no Machine manages them: the backup lacks \
-                their Agents. The pools stay paused, because they would install other hosts.",
-            Self::Lost => "The nodes were virtual machines on the source, and are lost with their disks. The pools stay \
-                paused: unpause them for new nodes, and delete the old Nodes.",
+                hosts."
+            }
+            Self::Unmanaged => {
+                "The bare-metal hosts remain nodes of the cluster if they reach \
+                the new API, but no Machine manages them: the backup lacks their Agents. The \
+                NodePools stay paused, because they would provision other hosts."
+            }
+            Self::Lost => {
+                "The nodes were virtual machines on the source management cluster, and \
+                are lost with their disks. The NodePools stay paused: unpause them for new nodes, \
+                and delete the old Nodes."
+            }
         })
     }
 }
@@ -116,7 +124,10 @@ impl fmt::Display for Recovered {
             }
         }
         for node in &self.without_machine {
-            writeln!(f, "Node {node} runs without a Machine, so no pool updates or removes it.")?;
+            writeln!(
+                f,
+                "Node {node} runs without a Machine, so no NodePool updates or removes it."
+            )?;
         }
         for node in &self.unheard {
             writeln!(f, "Node {node} has not sent a heartbeat, and has no Machine.")?;

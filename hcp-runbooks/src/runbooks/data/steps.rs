@@ -82,7 +82,7 @@ pub(crate) trait RunState: Clone + Send + Sync + 'static {
 
     /// Says what is down if the process ends in this state.
     fn situation(&self) -> &'static str {
-        "the run is unfinished: the API of the cluster may be down, and its pools may be paused"
+        "the operation is unfinished: the API of the cluster may be down, and its NodePools may be paused"
     }
 
     /// Returns the number of finished steps.

@@ -116,7 +116,7 @@ impl Claim {
         let begun = Instant::now();
         let first = version(lease.as_ref());
         if let Some(holder) = other(lease.as_ref()) {
-            tracing::info!(target: LOG_TARGET, holder, "waiting up to 30 seconds for the Lease of an earlier process");
+            tracing::info!(target: LOG_TARGET, holder, "waiting up to 30 seconds for the Lease of an earlier process to expire");
         }
         while let Some(holder) = other(lease.as_ref()) {
             // A process that lives writes the Lease. The clocks of two machines do not matter.

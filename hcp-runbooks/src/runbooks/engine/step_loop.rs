@@ -94,7 +94,7 @@ async fn act(
                 }
             }
             ReadState::Unreachable(failure) => {
-                warn!(target: LOG_TARGET, %side, change = %effect, error = failure.text, "a change has failed, and may be partly made");
+                warn!(target: LOG_TARGET, %side, change = %effect, error = failure.text, "a change to the cluster has failed, and may have been partly applied");
             }
             ReadState::Known(Outcome::Unchanged | Outcome::Declined(_))
             | ReadState::Unread

@@ -88,7 +88,7 @@ impl RunStatus {
         self.steps_done = count(steps.iter().filter(|step| step.is_done).count());
         self.backup = plan.backup().map(|backup| backup.id().to_owned());
         let message = if plan.is_continued() {
-            "taking over the unfinished run; the Lease of a killed process lasts 30 seconds"
+            "taking over the unfinished operation; the Lease of a killed process lasts 30 seconds"
         } else {
             "beginning the run"
         };

@@ -30,7 +30,9 @@ pub(crate) fn ports_are_free(Sides { source, destination, .. }: Sides<'_>) -> De
 pub(crate) fn obstacle(sides: Sides<'_>, cluster: &Cluster) -> Decision<Option<String>> {
     for address in &cluster.addresses.of_node_ports {
         if sides.source.node_addresses()?.as_ref().is_some_and(|own| own.contains(address)) {
-            return Ok(Some(format!("the nodes call {address}, which is a node of the source")));
+            return Ok(Some(format!(
+                "the nodes connect to {address}, which is a node of the source management cluster"
+            )));
         }
     }
     let names = managed_names(sides.source, cluster)?;
@@ -71,8 +73,8 @@ fn dns_problem(names: &[&String], old: &ExternalDns, new: &ExternalDns) -> Optio
             Some("external DNS on the destination has no ready pod".to_owned())
         }
         ExternalDns::Installed { owner, .. } if owner == old_owner => Some(
-            "external DNS has the same --txt-owner-id on both sides, so the source would delete \
-             the records of the destination"
+            "external DNS has the same --txt-owner-id on both management clusters, so the source \
+             would delete the records of the destination"
                 .to_owned(),
         ),
         _ if !old_is_ready => Some(

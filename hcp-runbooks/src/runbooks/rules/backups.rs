@@ -69,8 +69,7 @@ impl DataReview {
     ) -> Decision<Self> {
         let history = match history(reader) {
             Err(EngineRequest::Unreachable(failure)) => {
-                let unchecked =
-                    "the store cannot be listed, so later backups and restores were not checked";
+                let unchecked = "the backup store cannot be listed, so later backups and restores were not checked";
                 let notices = vec![
                     Notice::UnusableRecording(failure.text),
                     Notice::DataChoice(unchecked.to_owned()),
@@ -115,7 +114,7 @@ impl DataReview {
         let running = running_members(reader)?;
         if let Some(older) = history.continued_instead(chosen, BackupScope::default(), &running) {
             self.notices.push(Notice::DataChoice(format!(
-                "the chosen data are from another etcd cluster, such as a copy or an undone restore; the running etcd continues the backup {}, so name that backup to restore its data",
+                "the chosen data are from another etcd cluster, such as a restored copy or an undone restore; the running etcd continues the backup {}, so name that backup to restore its data",
                 older.id()
             )));
         }

@@ -129,7 +129,11 @@ pub(crate) fn is_available(reader: SideReader<'_>) -> Decision {
         (_, Some(condition)) => wait(Wait::OperatorFails { side: reader.side, condition }),
         (Availability::Unreported, None) => wait(Wait::ClusterUnseen { side: reader.side }),
         (Availability::Unavailable(message), None) => {
-            let message = if message.is_empty() { "its operator names no reason" } else { message };
+            let message = if message.is_empty() {
+                "the HyperShift operator gives no reason"
+            } else {
+                message
+            };
             wait(Wait::ClusterUnavailable { side: reader.side, message: message.to_owned() })
         }
     }

@@ -42,7 +42,7 @@ const fn way_back(
     match (is_managed, has_secret) {
         (true, _) if backup.encryption_keys.len() > 1 => (
             None,
-            "this release keeps only one key, so choose a backup from before or after that rotation",
+            "this release keeps only one encryption key, so choose a backup from before or after the key rotation",
         ),
         (true, true) => (
             Some("activeKey"),

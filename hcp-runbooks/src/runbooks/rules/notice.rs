@@ -114,12 +114,12 @@ impl fmt::Display for Notice {
             ),
             Self::ObjectsOlder { saved, by_seconds } => write!(
                 f,
-                "The HostedCluster, its pools and its machines are those of {saved:.0}, {:#} before the data.",
+                "The HostedCluster, its NodePools and its Machines are restored as saved at {saved:.0}, {:#} before the time of the etcd data.",
                 SignedDuration::from_secs(*by_seconds)
             ),
-            Self::Twin => f.write_str("The source has a twin: a new cluster with the same infraID."),
+            Self::Twin => f.write_str("The source management cluster has a twin: a new cluster with the same infraID."),
             Self::OidcOverwritten => f.write_str(
-                "The twin may have overwritten the OIDC documents. Afterwards, remove only the finalizer hypershift.io/aws-oidc-discovery from the HostedCluster on the destination: its operator then uploads them again, to its own bucket.",
+                "The second cluster with the same infraID on the source may have overwritten the OIDC documents. Afterwards, remove only the finalizer hypershift.io/aws-oidc-discovery from the HostedCluster on the destination: its operator then uploads them again, to its own bucket.",
             ),
             Self::NewerSnapshot(time) => write!(
                 f,
@@ -127,11 +127,11 @@ impl fmt::Display for Notice {
             ),
             Self::NewerRecording(time) => write!(
                 f,
-                "NEWER DATA are recorded, until {time:.0}. To keep them, choose the moment `latest` instead of a backup, or `last-good` if etcd has lost data."
+                "NEWER DATA are recorded, until {time:.0}. To keep them, choose the restore point `latest` instead of a backup, or `last-good` if etcd has lost data."
             ),
             Self::DataChoice(warning) => write!(f, "Check the choice of data: {warning}."),
             Self::UnusableRecording(why) => {
-                write!(f, "A recording may have newer data, but cannot be used: {why}.")
+                write!(f, "The continuous backup may have newer data, but cannot be used: {why}.")
             }
             Self::NoHostName(service) => write!(
                 f,
@@ -139,34 +139,34 @@ impl fmt::Display for Notice {
             ),
             Self::PoolRollsOut(pool) => write!(
                 f,
-                "NodePool {pool} was rolling out a change, and goes on replacing machines in the last step."
+                "NodePool {pool} was rolling out a change, and continues to replace machines once the last step unpauses it."
             ),
             Self::ExternalKey(key) => write!(
                 f,
-                "The key {key} is not in the backup. The destination must be able to use the same KMS."
+                "The encryption key {key} is not in the backup. The destination must be able to use the same KMS."
             ),
             Self::FlawedEntry(entry) => write!(
                 f,
-                "{entry}. It may be newer than this backup, and cannot show whether the source still runs."
+                "{entry}. That entry may be newer than this backup, and cannot show whether the old control plane still runs."
             ),
             Self::Unsaved(gap) => gap.fmt(f),
             Self::NeverRun(platform) => write!(
                 f,
-                "This has never run beside the real operators on the platform {}. It takes the same steps as on AWS, so try it with a test cluster first.",
+                "This procedure has never been tested with the real operators on the platform {}. It takes the same steps as on AWS, so try it with a test cluster first.",
                 Printable::new(platform)
             ),
             Self::NoMachines => f.write_str(
-                "A node without a Machine is not checked by name. Look at all nodes afterwards.",
+                "Nodes that have no Machine are not checked individually. Look at all nodes afterwards.",
             ),
             Self::Mark(mark) => write_mark(f, mark),
             Self::NodePorts { addresses, ports } => write!(
                 f,
-                "Nodes and users call {} on the node ports {}. The destination gets the same ports. Point that address at its nodes when the step \"start the control plane\" is done.",
+                "Nodes and users connect to {} on the node ports {}. The destination gets the same ports. Point that address at its nodes when the step \"start the control plane\" is done.",
                 joined(addresses),
                 joined(ports)
             ),
             Self::FreeHosts => f.write_str(
-                "The destination needs MCE 2.9 or newer to adopt the hosts. Free hosts do not follow: boot them from its own discovery image.",
+                "The destination needs multicluster engine (MCE) 2.9 or newer to adopt the hosts. Unused hosts are not moved: boot them from the destination's discovery image.",
             ),
             Self::RouterDomain(domain) => write!(
                 f,
@@ -183,14 +183,14 @@ impl fmt::Display for Notice {
             ),
             Self::HubDetaches(name) => write!(
                 f,
-                "The hub does not manage the destination, so MCE will delete ManagedCluster {name} there. Import the cluster on the hub of the destination afterwards. First save its labels:\n    {}",
+                "The hub does not manage the destination, so the multicluster engine (MCE) will delete ManagedCluster {name} there. Import the cluster on the hub of the destination afterwards. First save its labels:\n    {}",
                 ShellCommand::new("oc get managedcluster").arg(name).words("-o yaml").on_other_cluster(OtherCluster::Hub)
             ),
             Self::HubOutOfReach => f.write_str(
-                "MCE deletes the hub's ManagedCluster when the source's HostedCluster is deleted, and this run has not found that object. Name the hub. Or, on the hub: set its annotation open-cluster-management/created-via to hive now; a minute after the end, set that back, and write the destination into import.open-cluster-management.io/hosting-cluster-name.",
+                "The multicluster engine (MCE) deletes the hub's ManagedCluster when the source's HostedCluster is deleted, and this run has not found that object. Name the hub. Or, on the hub: set its annotation open-cluster-management/created-via to hive now; a minute after the end, set that back, and write the destination into import.open-cluster-management.io/hosting-cluster-name.",
             ),
             Self::Images(images) => {
-                f.write_str("Whoever can write to the store can choose the images that will run. Check them:")?;
+                f.write_str("Whoever can write to the backup store can choose the container images that will run. Check them:")?;
                 images.iter().try_for_each(|image| write!(f, "\n  {}", Printable::new(image)))
             }
             Self::AgentNamespace(name) => {
@@ -206,7 +206,7 @@ impl fmt::Display for Notice {
             ),
             Self::MachineForgotten(machine) => write!(
                 f,
-                "Only the source knows Machine {machine}. Its instance or host keeps running, so terminate it yourself."
+                "Only the source management cluster has Machine {machine}. Its instance or host keeps running, so terminate it yourself."
             ),
         }
     }
@@ -216,6 +216,7 @@ fn write_mark(f: &mut fmt::Formatter<'_>, mark: &Remark) -> fmt::Result {
     let Remark { kind, part, key, is_kept, reason } = mark;
     let part = if *part == "status" { "status field" } else { part };
     let fate = if *is_kept { "is copied" } else { "is not copied" };
-    let reason = reason.unwrap_or("this version does not know it, so check what it does");
+    let reason =
+        reason.unwrap_or("this version of the program does not know it, so check what it does");
     write!(f, "The {part} {} of {kind} {fate}: {reason}.", Printable::new(key))
 }

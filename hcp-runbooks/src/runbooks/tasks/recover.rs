@@ -207,14 +207,17 @@ impl fmt::Display for RecoverCluster {
         self.notices.iter().try_for_each(|notice| writeln!(f, "{notice}"))?;
         let hosts = recovered::hosts(&self.addresses);
         let step = Step::StartCluster.number();
-        writeln!(f, "From step {step} on, {hosts} must point at the destination.")?;
+        writeln!(
+            f,
+            "From step {step} on, {hosts} must point at the destination management cluster."
+        )?;
         if self.addresses.routed_names().next().is_some() {
             writeln!(
                 f,
                 "If external DNS has created these names, delete their records now, also those of type TXT."
             )?;
         }
-        f.write_str("Until the API has started there, `undo` removes everything.")
+        f.write_str("Until the API has started on the destination, `undo` removes everything that the recovery has created.")
     }
 }
 

@@ -273,17 +273,17 @@ impl fmt::Display for RestoreInPlace {
             return f.write_str("This restore is being undone.");
         }
         if let Some(obstacle) = obstacle {
-            f.write_str("This plan can only be undone: ")?;
+            f.write_str("This restore cannot continue, and can only be undone: ")?;
             return obstacle.fmt(f);
         }
         if let Some(survivors) = &self.details.survivors {
-            writeln!(f, "etcd is not healthy. These data are left:\n{survivors}")?;
+            writeln!(f, "etcd is not healthy. This data still exists:\n{survivors}")?;
         }
         if self.details.should_salvage {
             let names = if f.alternate() { String::new() } else { rust_names(&self.advice()) };
             writeln!(
                 f,
-                "To lose fewer writes, make a backup of the newest member{names}, and restore that."
+                "To lose fewer writes, make a backup of the newest member{names}, and restore that backup."
             )?;
         }
         self.notices.iter().try_for_each(|notice| writeln!(f, "{notice}"))?;
@@ -292,7 +292,7 @@ impl fmt::Display for RestoreInPlace {
         } else {
             writeln!(
                 f,
-                "All writes since {:.0} are lost. If etcd serves, you can back them up first; then name the older backup to restore.",
+                "All writes since {:.0} are lost. If etcd still answers, you can back them up first; then name the older backup to restore.",
                 backup.time
             )?;
         }
@@ -309,12 +309,14 @@ impl fmt::Display for RestoreInPlace {
         self.write_outage(f)?;
         let stop = state.number_of(Step::StopServers);
         if state.attempts > 0 {
-            f.write_str("This restore replaces another one, and cannot be undone.")
+            f.write_str(
+                "This restore replaces an earlier, unfinished restore, and cannot be undone.",
+            )
         } else if state.had_quorum() {
             write!(
                 f,
                 "`undo` gives the members their old data back, until step {} is done. An hour \
-                 after step {}, it refuses if the API serves again.",
+                 after step {}, `undo` is refused if the API is up again.",
                 state.number_of(Step::Unpause),
                 state.number_of(Step::StopEtcd)
             )

@@ -93,10 +93,10 @@ impl fmt::Display for RemedyPlan {
         f.write_str(match self.remedy {
             _ if self.changes.is_empty() => "  none",
             SafeRemedy::ReleaseMachines => "Machines without a ready Node stay paused.",
-            SafeRemedy::AdoptMachine(_) => "The pool manages this Machine again.",
-            SafeRemedy::ReplaceMachine(_) => "If the instance still exists, it is TERMINATED. Its pool starts a new instance.",
+            SafeRemedy::AdoptMachine(_) => "The NodePool manages this Machine again.",
+            SafeRemedy::ReplaceMachine(_) => "If the instance still exists, it is TERMINATED. Its NodePool starts a new instance.",
             SafeRemedy::ConfirmNodeOff(_) => "No program can check that the node is switched off. If it still runs, its volumes can be damaged.",
-            SafeRemedy::ReplaceVolume(_) => "The restore fills the new volume.",
+            SafeRemedy::ReplaceVolume(_) => "The restore writes the backup's data to the new volume.",
             SafeRemedy::RenewEtcdCertificates => "All members of etcd and all API servers restart with the new certificates, so the API is down meanwhile.",
         })
     }

@@ -121,14 +121,14 @@ impl fmt::Display for Salvage {
         {
             return write!(
                 f,
-                "The recording has revision {recorded}. No member that could be read is newer."
+                "The continuous backup reaches revision {recorded}. No member that could be read is newer."
             );
         }
         match (newest, &self.survivors.backup) {
             (Some(member), _) => {
                 write!(
                     f,
-                    "To lose the fewest writes, save {}, and restore that backup.",
+                    "To lose the fewest writes, back up the data of member {}, and restore that backup.",
                     member.name
                 )
             }
@@ -136,7 +136,7 @@ impl fmt::Display for Salvage {
                 f.write_str("No member that could be read is newer than the backup.")
             }
             (None, None) => {
-                f.write_str("No data were found. If you have a file of this etcd, import it.")
+                f.write_str("No data were found. If you have a file of this etcd, import that file as a backup.")
             }
         }
     }

@@ -204,7 +204,7 @@ const DURING_MOVE: &[(Step, &str, Change)] = &[
     (StartPools, "etcd-alarm", |run| run.destination().etcd.health.has_alarm = true),
     (RemoveSource, "heartbeat-missing", |run| drop(run.destination().live_nodes.pop_first())),
     (RemoveSource, "machine-left-behind", |run| run.source().machines.push(machine("late"))),
-    (RemoveSource, "object-differs: create the pool again",
+    (RemoveSource, "object-differs: create the NodePool again",
         |run| run.destination().roots.pools.clear()),
     (RemoveSource, "another-cluster", |run| run.source().roots.cluster = Some(stranger())),
     (RemoveSource, "user-volumes", |run| run.source().user_volumes.push("pvc-1".into())),

@@ -11,12 +11,12 @@ use crate::NextAction;
 pub(super) const BY_HAND: See = See("Rescue by hand", ManualPage("RESCUE"));
 pub(super) const STUCK_RECOVERY: See = See("If a recovery cannot end", ManualPage("RECOVER"));
 pub(super) const PLATFORMS: ManualPage = ManualPage("PLATFORMS");
-pub(super) const ANEW: &str = "replace this restore by a new one, and name its backup";
-pub(super) const GIVE_UP: &str = "undo and give up the destination, which loses all writes there";
+pub(super) const ANEW: &str = "replace this restore by a new restore, and name the backup to use";
+pub(super) const GIVE_UP: &str =
+    "undo and give up the destination management cluster, which loses all writes there";
 pub(super) const TOUCH_NOTHING: &str = "do not unpause, start or delete anything yet, because \
     another management cluster may serve the same nodes";
-const GIVE_UP_SOURCE: &str =
-    "continue and give up the source, which discards writes that only the source has";
+const GIVE_UP_SOURCE: &str = "continue and give up the source management cluster, which discards writes that only the source has";
 
 /// A reference to a heading of the manual.
 pub(super) struct See(&'static str, ManualPage);
@@ -120,12 +120,12 @@ impl fmt::Display for Remedy {
             Self::OrByHand(first) => write!(f, "{first}; if that is refused, {BY_HAND}"),
             Self::RecreatePoolOr(other) => write!(
                 f,
-                "create the pool again there, with 0 replicas if you do not need it; or {other}"
+                "create the NodePool again on that management cluster, with 0 replicas if you do not need it; or {other}"
             ),
             Self::NoWayBack(forward) => write!(
                 f,
-                "starting the source would delete machines or lose track of them, so there is no \
-                 way back; {forward}, or {BY_HAND}"
+                "starting the control plane on the source would delete machines or lose track of \
+                 them, so there is no way back; {forward}, or {BY_HAND}"
             ),
             Self::GiveUpDestination => f.write_str(GIVE_UP),
             Self::GiveUpSource => f.write_str(GIVE_UP_SOURCE),
@@ -141,12 +141,12 @@ impl fmt::Display for Remedy {
                 write!(f, "set {images} in the spec again, and upgrade after the move")
             }
             Self::WriteEncryptionBack => f.write_str(
-                "undo the move, and begin again when the new key is in use; if the cluster was \
-                 paused all the time, you can also write the old value back",
+                "undo the move, and begin again when the new encryption key is in use; if the \
+                 cluster was paused all the time, you can also write the old value back",
             ),
             Self::WriteKeyBack => f.write_str(
                 "etcd is encrypted with this key, so find out who needs the new value, then write \
-                 the old one back; the other side, a bundle or Secret \
+                 the old value back; the other management cluster, an exported bundle or Secret \
                  kas-secret-encryption-config of the control plane may still have it",
             ),
             Self::RestoreTrial(backup) => write!(

@@ -18,7 +18,7 @@ reasons! {
 
     MajorityLost { members: String } = "majority-lost" {
         place: "StatefulSet {namespace}/etcd",
-        problem: "no running node reaches the volumes of {members}, so the start of etcd will wait",
+        problem: "no running node can mount the volumes of {members}, so the start of etcd will wait",
         remedy: "bring a node back, or follow the commands that this step prints; do not delete any claim until then",
     }
     StartDenied { side: Side, name: String, answer: String } = "start-denied" {
@@ -40,41 +40,41 @@ reasons! {
     }
     CopyDenied { answer: String } = "copy-denied" {
         place: "the destination",
-        problem: "the destination denies a dry run of the cluster's objects: {answer}",
-        remedy: "change that policy on the destination, unless it only asks for Secrets that the run copies",
+        problem: "the destination management cluster denies a dry run of the cluster's objects: {answer}",
+        remedy: "change that policy on the destination, unless it only asks for Secrets that this operation copies there anyway",
     }
     OriginUnproven = "origin-unproven" {
         place: "the store",
-        problem: "the backup has no OpenShift id, and is not from the etcd that runs now, so it may be \
-            from another cluster with the name {cluster}",
+        problem: "the backup has no OpenShift cluster id, and is not from the etcd that runs now, \
+            so it may be from another cluster with the name {cluster}",
         remedy: "look at its Nodes and namespaces first, with `hcpctl backup get {cluster}`",
     }
     AdmissionUnproven { name: String, answer: String } = "admission-unproven" {
         place: "{namespace}/{name}",
         problem: "the dry run of a pod of {name} has failed, but its controller may get another \
             answer: {answer}",
-        remedy: "check whether this applies to controllers; or plan as a user who may impersonate the \
-            service accounts of kube-system",
+        remedy: "check whether the API server also denies the pod when its controller creates it; \
+            or plan as a user who may impersonate the service accounts of kube-system",
     }
     TooFewNodes { found: usize, members: usize } = "too-few-nodes" {
         place: "the nodes of the destination",
-        problem: "the destination has nodes for {found} of etcd's {members} members",
+        problem: "the destination management cluster has suitable nodes for {found} of etcd's {members} members",
         remedy: "add ready nodes that fit the selector, the tolerations and the zones of etcd",
     }
     NoDefaultClass = "no-default-storage-class" {
         place: "the destination",
-        problem: "etcd names no storage class, and the destination has no default one",
+        problem: "etcd names no storage class, and the destination management cluster has no default StorageClass",
         remedy: "mark a StorageClass as the default, or create volumes without a class",
     }
     EndpointStays = "endpoint-stays" {
         place: "the network of the nodes",
-        problem: "on Azure, an existing private endpoint keeps pointing at the old site",
+        problem: "on Azure, an existing private endpoint keeps pointing at the old management cluster",
         remedy: "delete the private endpoint before the control plane starts",
     }
     PoolsRoll { pools: String } = "pools-roll" {
         place: "Deployment hypershift/operator on the destination",
         problem: "the destination uses a different image registry mirror, so it will roll all nodes of {pools}",
-        remedy: "to avoid that, give its operator the --registry-overrides of the source",
+        remedy: "to avoid that, give the destination's HyperShift operator the --registry-overrides of the source",
     }
     MachinesOutdated { machines: String } = "machines-outdated" {
         place: "the store",
@@ -83,29 +83,29 @@ reasons! {
     }
     NoOidcBucket = "no-oidc-bucket" {
         place: "Deployment hypershift/operator on the destination",
-        problem: "the destination has no OIDC bucket, so its operator will report an error",
-        remedy: "install the operator with the --oidc-storage-provider-s3 flags of the source",
+        problem: "the destination has no OIDC bucket, so its HyperShift operator will report an error",
+        remedy: "install the HyperShift operator with the --oidc-storage-provider-s3 flags of the source",
     }
     OidcBucketDiffers { issuer: String, bucket: String } = "oidc-bucket-differs" {
         place: "HostedCluster {cluster}",
-        problem: "the IAM roles trust {issuer}, but the destination uploads to the bucket {bucket}",
-        remedy: "keep the old bucket; if its documents are gone, copy the documents of the new bucket into the old bucket",
+        problem: "the IAM roles trust {issuer}, but the destination uploads its OIDC documents to the bucket {bucket}",
+        remedy: "keep the old bucket; if its OIDC documents are gone, copy the documents of the new bucket into the old bucket",
     }
     DnsStaysCached { lifetime: SignedDuration } = "dns-stays-cached" {
         place: "Deployment hypershift/external-dns on the destination",
-        problem: "the cache of external DNS can prolong the downtime by {lifetime:#}, and this run \
-            may not restart it",
-        remedy: "when the old records are gone, run this on the destination",
+        problem: "the cache of external DNS can prolong the downtime by {lifetime:#}, and this \
+            program is not allowed to restart external DNS",
+        remedy: "when the old DNS records are gone, run this on the destination",
         commands: [on_side(Side::Destination, restart_dns())],
     }
     EndpointReplaced = "endpoint-replaced" {
         place: "the network of the nodes",
-        problem: "the destination replaces the private endpoint, and no test has covered that",
+        problem: "the destination management cluster replaces the private endpoint through which the nodes reach the control plane; this replacement has never been tested, so the nodes may not reconnect",
         remedy: "move a test cluster first",
     }
     ReleaseDiffers { saved: String, running: String } = "release-differs" {
         place: "HostedCluster {cluster}",
-        problem: "the data are from OpenShift {saved}, but the control plane has {running}",
+        problem: "the backup's data are from OpenShift {saved}, but the control plane has {running}",
         remedy: "prefer a backup of that release; otherwise, check the ClusterOperators afterwards",
     }
     VolumesGone { claims: String } = "volumes-gone" {
@@ -116,7 +116,7 @@ reasons! {
     VolumesForgotten { volumes: String } = "volumes-forgotten" {
         place: "the hosted cluster {cluster}",
         problem: "disks that are newer than the backup lose their PersistentVolumes: {volumes}",
-        remedy: "take a backup first, from which you can read these objects",
+        remedy: "take a backup first, from which you can read these PersistentVolumes later",
     }
     MachinesHeld { nodes: String } = "machines-held" {
         place: "the Machines in {namespace}",
@@ -148,7 +148,7 @@ reasons! {
     }
     RoomContested { pods: String } = "room-contested" {
         place: "the nodes of the management cluster",
-        problem: "nodes are full, and these pods may take the place of the stopped ones: {pods}",
+        problem: "nodes are full, and these pods may take the place of the stopped control-plane pods: {pods}",
         remedy: "add a node first",
     }
     QuotaOverdrawn { quota: String, resource: String } = "quota-overdrawn" {
@@ -158,13 +158,13 @@ reasons! {
     }
     OwnerMayUnpause { owner: GitOps, objects: String } = "owner-may-unpause" {
         place: "HostedCluster {cluster}",
-        problem: "{owner} owns {objects}, and may remove the pause",
-        remedy: "make that tool ignore spec.pausedUntil, or switch off its sync for this run",
+        problem: "{owner} owns {objects}, and may remove the pause (spec.pausedUntil)",
+        remedy: "make that tool ignore spec.pausedUntil, or switch off its sync until this operation has finished",
     }
     KeyRotates = "key-rotates" {
         place: "HostedCluster {cluster}",
         problem: "the encryption key is being rotated, and the operator drops the old key when the rotation ends",
-        remedy: "if the API serves, wait for the end of the key rotation",
+        remedy: "if the cluster's API is up, wait for the end of the key rotation",
     }
     JobsRepeat { jobs: String } = "jobs-repeat" {
         place: "the hosted cluster {cluster}",
@@ -173,7 +173,7 @@ reasons! {
     NodesOrphaned { nodes: String } = "nodes-orphaned" {
         place: "the hosted cluster {cluster}",
         problem: "the restored data have Nodes without a Machine: {nodes}",
-        remedy: "delete the Nodes whose instances are gone, unless a cloud controller does",
+        remedy: "delete the Nodes whose instances are gone, unless a cloud controller deletes them",
     }
     AuditEventsLost = "audit-events-lost" {
         place: "HostedCluster {cluster}",
@@ -192,8 +192,8 @@ reasons! {
     }
     DnsRestart = "dns-restart" {
         place: "Deployment hypershift/external-dns on the destination",
-        problem: "the run restarts external DNS on the destination, which all its clusters share, \
-            to empty its cache",
+        problem: "this operation restarts external DNS on the destination, which all its clusters \
+            share, to empty its cache",
         next: [SkipDnsRestart],
     }
     // A recovery would leave work for a person, which the text names.

@@ -17,12 +17,12 @@ reasons! {
 
     OldRecordsRemain = "old-records-remain" {
         place: "the DNS zone of {cluster}",
-        problem: "external DNS on the other side must delete its records first",
+        problem: "external DNS on the other management cluster must delete its DNS records first",
     }
     DnsCached { side: Side } = "dns-cached" {
         place: "Deployment hypershift/external-dns on the {side}",
         problem: "no node reaches the {side}, whose external DNS may have the old records in its cache",
-        remedy: "when these records are gone, run this on the {side}",
+        remedy: "when the old DNS records are gone, run this on the {side}",
         commands on side: [restart_dns()],
     }
     // Requests
@@ -54,7 +54,7 @@ reasons! {
     }
     PauseIsNew = "pause-is-new" {
         place: "HostedCluster {cluster}",
-        problem: "checking for some seconds that nothing removes the pause; the API is not stopped yet",
+        problem: "checking for some seconds that nothing removes the cluster's pause (spec.pausedUntil); the API is not stopped yet",
     }
     RecoveryJobRuns { side: Side } = "recovery-job-runs" {
         place: "Job {namespace}/etcd-recovery on the {side}",
@@ -67,7 +67,7 @@ reasons! {
     }
     PausedByPerson { side: Side, name: String, until: String } = "paused-by-person" {
         place: "{name} on the {side}",
-        problem: "somebody has paused {name} (pausedUntil: {until}), so its status is old",
+        problem: "somebody has paused {name} (pausedUntil: {until}), so its status is outdated",
         remedy: "unpause {name}",
     }
     ClusterUnavailable { side: Side, message: String } = "cluster-unavailable" {
@@ -76,12 +76,12 @@ reasons! {
     }
     OperatorFails { side: Side, condition: String } = "operator-fails" {
         place: "HostedCluster {cluster} on the {side}",
-        problem: "the operator cannot start the control plane: {condition}",
+        problem: "the HyperShift operator cannot start the control plane: {condition}",
         remedy: "if this lasts, remove the cause",
     }
     ClusterUnseen { side: Side } = "cluster-unseen" {
         place: "HostedCluster {cluster} on the {side}",
-        problem: "the operator has not reconciled the cluster yet",
+        problem: "the HyperShift operator has not reconciled the cluster yet",
     }
     RoutesMissing = "routes-missing" {
         place: "Namespace {namespace} on the source",
@@ -94,8 +94,8 @@ reasons! {
         next: [MoveAddressesByHand],
     }
     AddonMustPass = "addon-must-pass" {
-        place: "the hub of MCE or ACM",
-        problem: "the ManagedCluster keeps its deletion protection for a minute, so that MCE does not delete it",
+        place: "the hub cluster of the multicluster engine (MCE) or of ACM",
+        problem: "the ManagedCluster keeps its deletion protection for a minute, so that the multicluster engine (MCE) does not delete it",
     }
     GoingBack { cause: String } = "going-back" {
         place: "HostedCluster {cluster} on the destination",
@@ -132,12 +132,12 @@ reasons! {
     MajorityGone { members: String } = "majority-gone" {
         place: "StatefulSet {namespace}/etcd",
         problem: "etcd cannot get a quorum, because {members} have lost their nodes, or lack the data",
-        remedy: "bring the node back that has failed last; or {ANEW}",
+        remedy: "bring back the node that failed last; or {ANEW}",
         next: [RestoreAnew],
     }
     NodesReturn { nodes: String } = "nodes-return" {
         place: "the hosted cluster {cluster}",
-        problem: "the API serves; waiting for the kubelets of {nodes}",
+        problem: "the cluster's API is up; waiting for the kubelets of {nodes}",
     }
     PodsOutdated { side: Side } = "pods-outdated" {
         place: "StatefulSet {namespace}/etcd on the {side}",
@@ -150,7 +150,7 @@ reasons! {
     }
     PodsMissing { side: Side, count: i32, replicas: i32 } = "pods-missing" {
         place: "StatefulSet {namespace}/etcd on the {side}",
-        problem: "{count} of {replicas} pods of etcd are there",
+        problem: "{count} of {replicas} pods of etcd exist",
     }
     ScriptRuns { side: Side, problems: String } = "script-runs" {
         place: "StatefulSet {namespace}/etcd on the {side}",
@@ -158,7 +158,7 @@ reasons! {
     }
     StepGivenUp { cause: String } = "step-given-up" {
         place: "StatefulSet {namespace}/etcd",
-        problem: "this step is given up, because {cause}; the pods of etcd will unpack the backup themselves",
+        problem: "this step (unpacking the backup in advance) is given up, because {cause}; the pods of etcd will unpack the backup themselves",
     }
     CertificatesMissing = "certificates-missing" {
         place: "the Secrets in {namespace}",
@@ -167,7 +167,7 @@ reasons! {
     }
     BackupUnpacks { pods: String } = "backup-unpacks" {
         place: "Namespace {namespace}",
-        problem: "the backup is on its way to {pods}; the API is not stopped yet",
+        problem: "the backup is being transferred to {pods}; the API is not stopped yet",
     }
     DownloadUntrusted { side: Side, pod: String } = "download-untrusted" {
         place: "Pod {namespace}/{pod} on the {side}",
@@ -179,7 +179,7 @@ reasons! {
         place: "Deployment {namespace}/{name} on the {side}",
         problem: "{name} has no ready pod",
         remedy: "look at its pods, and at those of kube-apiserver, which it may wait for; if it \
-            stays without replicas, look for a pause that this run has not made",
+            stays without replicas, look for a pause (spec.pausedUntil) that somebody else has set",
     }
     DeploymentMissing { name: String } = "deployment-missing" {
         place: "Deployment {namespace}/{name} on the destination",
@@ -201,7 +201,7 @@ reasons! {
     }
     AlarmInBackup { side: Side } = "alarm-in-backup" {
         place: "StatefulSet {namespace}/etcd on the {side}",
-        problem: "an alarm was raised when the backup was taken, and must be disarmed",
+        problem: "an alarm was active in etcd when the backup was taken, and must be disarmed",
     }
     EtcdAlarm { side: Side, table: String } = "etcd-alarm" {
         place: "StatefulSet {namespace}/etcd on the {side}",
@@ -249,7 +249,7 @@ reasons! {
     }
     NodesMissing { side: Side, pool: String, ready: i64, wanted: i64 } = "nodes-missing" {
         place: "NodePool {pool} on the {side}",
-        problem: "{ready} of {wanted} nodes of {pool} have found the {side}",
+        problem: "{ready} of {wanted} nodes of {pool} have connected to the {side}",
         remedy: "if no more nodes connect, check DNS, the conditions of the pool, and the \
             Machines in {namespace}: a paused Machine does not report its node; if an instance \
             has died, lower the expected number of nodes, and continue",
@@ -275,10 +275,10 @@ reasons! {
     // Hosts
     AgentsMissing { machines: String } = "agents-missing" {
         place: "Namespace {namespace} on the destination",
-        problem: "these machines have no Agent on the destination, and would install other hosts: \
-            {machines}",
-        remedy: "read the log of the Assisted Service there; before MCE 2.9, it deletes the Agents \
-            that it does not know",
+        problem: "these machines have no Agent on the destination, and would provision other \
+            bare-metal hosts: {machines}",
+        remedy: "read the log of the Assisted Service there; before multicluster engine (MCE) \
+            2.9, it deletes the Agents that it does not know",
     }
     HostMustDetach { side: Side, host: String } = "host-must-detach" {
         place: "{host} on the {side}",
@@ -287,7 +287,7 @@ reasons! {
     }
     AgentsRemain { side: Side, agents: String } = "agents-remain" {
         place: "Namespace {namespace} on the {side}",
-        problem: "the Assisted Service on the {side} must forget the Agents {agents}",
+        problem: "the Assisted Service on the {side} must drop its records of the Agents {agents}",
         remedy: "if this lasts, check that the Assisted Service runs",
     }
 
@@ -305,8 +305,8 @@ reasons! {
     }
     NoNodeReports { addresses: String } = "no-node-reports" {
         place: "HostedCluster {cluster} on the destination",
-        problem: "no node of {cluster} reaches the destination",
-        remedy: "point {addresses} at the destination; if all nodes are gone, continue without them",
+        problem: "no node of {cluster} reaches the control plane on the destination management cluster",
+        remedy: "point {addresses} at the destination; if all nodes are gone, continue without the nodes",
         next: [LeaveSilentNodes],
     }
     SuccessorHasNoNode { addresses: String } = "successor-has-no-node" {
@@ -316,7 +316,7 @@ reasons! {
     }
     RunUnfinished = "run-unfinished" {
         place: "Lease {namespace}/hcp-runbook on the destination",
-        problem: "a move or a recovery on the destination has not ended, and may still need the source",
+        problem: "a move or a recovery on the destination has not finished, and may still need the source",
         remedy: "finish that move or recovery first",
     }
     MachineUnadopted { machine: String } = "machine-unadopted" {

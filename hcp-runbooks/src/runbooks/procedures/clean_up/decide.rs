@@ -30,9 +30,9 @@ pub(crate) enum Step {
 #[rustfmt::skip]
 pub(crate) const STEPS: &[Row<Step, ()>] = &[
     row(Step::Stop, "pause and stop the old control plane, and protect its hosts", &[])
-        .until("all pods but those of etcd have ended"),
+        .until("all control-plane pods except etcd's have terminated"),
     row(Step::Remove, "remove the old cluster and its machines; instances and hosts stay", &[])
-        .until("the destination serves the nodes, and the old objects are gone").slow(),
+        .until("the nodes use the control plane on the destination, and the old objects are gone").slow(),
     row(Step::DeleteNamespace, "delete the old control-plane namespace", &[]).slow(),
 ];
 
@@ -117,16 +117,16 @@ fn successor(sides: Sides<'_>) -> Decision<&Cluster> {
     }
     let not = |why| refuse(Refusal::NotSuperseded { why });
     let Some(new) = destination.cluster()?.filter(|new| !new.meta().is_deleted) else {
-        return not("the destination does not have the cluster");
+        return not("the destination management cluster does not have the cluster");
     };
     match source.cluster()? {
         None if source.namespace()?.as_ref().is_some_and(|old| old.removed_by.is_none()) => {
-            not("the source has its namespace, but no HostedCluster")
+            not("the source has the cluster's control-plane namespace, but no HostedCluster")
         }
         Some(_) if is_twin(sides, new)? => Ok(new),
-        Some(old) if old.infra_id != new.infra_id || old.openshift_id != new.openshift_id => {
-            not("the cluster of this name on the destination has other ids")
-        }
+        Some(old) if old.infra_id != new.infra_id || old.openshift_id != new.openshift_id => not(
+            "the cluster of this name on the destination has a different infraID or OpenShift cluster id",
+        ),
         Some(old) if old.created >= new.created || new.meta().run.is_none() => not(
             "no move or recovery shows that the destination's copy is newer than the source's copy",
         ),

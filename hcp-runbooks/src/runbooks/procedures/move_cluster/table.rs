@@ -104,8 +104,8 @@ pub(crate) enum Guard {
 
 const BACKUP_VERIFIED: &str = "the backup is read back and verified";
 const PODS_ENDED: &str = "all pods have ended";
-const DATA_IN_PLACE: &str = "every member has put its data in place";
-const HASHES_EQUAL: &str = "the members serve, and their hashes are equal";
+const DATA_IN_PLACE: &str = "every member has switched its data directory to the chosen data";
+const HASHES_EQUAL: &str = "the etcd members answer, and their data hashes are equal";
 const API_AVAILABLE: &str = "the API is available";
 
 const PREPARING: &[Guard] = &[SameDestination, AsExpected, SourcePaused];
@@ -129,7 +129,7 @@ const SENDING: &[Guard] = &[SameDestination, NoTakeover, AsExpected, SourcePause
 #[rustfmt::skip]
 const FORWARD: [Row; 13] = [
     row(Step::Pause, "pause the cluster", &[PlanHolds, SameDestination, SourcePaused, AsExpected])
-        .until("the operators confirm the pause"),
+        .until("HyperShift's operators confirm the pause"),
     row(Step::TryStore, "back up etcd, to try the store", PREPARING).until(BACKUP_VERIFIED).slow(),
     row(Step::CopyConfiguration,
         "copy Secrets, ConfigMaps and the definition of etcd to the destination", PREPARING)

@@ -52,23 +52,23 @@ pub(crate) const RECOVER: &[Row] = &[
         .until("a trial pod gets data, and answers this program").slow(),
     row(Step::AddScript, "give the backup to etcd", &[NoCluster]),
     row(Step::StartEtcd, "start etcd", &[NoCluster])
-        .until("every member has put its data in place").slow(),
+        .until("every member has switched its data directory to the chosen data").slow(),
     row(Step::RemoveScript, "start etcd again, without the backup", &[NoCluster])
-        .until("the members serve, and their hashes are equal").slow(),
+        .until("the etcd members answer, and their data hashes are equal").slow(),
     row(Step::CopyMachines, "create the machines, paused", &[NoCluster, SourceSilent]).slow(),
     row(Step::StartCluster, "start the control plane", &[HasData, SignersKept])
         .until("the API is available"),
     row(Step::AwaitNodes, "wait for the nodes", &[HasData])
         .until("the node of each machine renews its Lease"),
     row(Step::AdoptMachines, "adopt the machines whose nodes have reported", &[HasData, SignersKept])
-        .until("they have their nodes, and etcd and the Deployments work"),
+        .until("the Machines are linked to their nodes, and etcd and the Deployments work"),
 ];
 
 #[rustfmt::skip]
 pub(super) const UNDO: &[Row] = &[
     row(Step::StopCluster, "stop the control plane", &[])
-        .until("all its pods have ended, and etcd has got no write; MCE deletes the hub's ManagedCluster in this step, so save that first"),
+        .until("the control plane's pods have ended, and etcd has received no write. Save the hub's ManagedCluster first: the multicluster engine (MCE) deletes it in this step"),
     row(Step::RemoveCopies, "remove all that the recovery has created", &[])
-        .until("its etcd, machines, pools, Secrets and ConfigMaps are gone; instances and backups stay")
+        .until("the recovered cluster's etcd, Machines, NodePools, Secrets and ConfigMaps are gone; instances and backups stay")
         .slow(),
 ];

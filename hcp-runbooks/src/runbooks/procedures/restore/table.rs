@@ -69,7 +69,7 @@ pub(super) const PREPARED: &[Row] = &{
         stop_etcd,
         row(Step::Swap, "put the backup in place", API_DOWN),
         row(Step::StartEtcd, "start etcd", API_DOWN)
-            .until("the members serve, and their hashes are equal")
+            .until("the etcd members answer, and their data hashes are equal")
             .slow(),
         allow_repairs,
         start_servers,
@@ -81,7 +81,7 @@ pub(super) const UNDO: &[Row] = &rows("give the members their old data back", &[
 
 const fn rows(add_script: &'static str, starting: &'static [Guard]) -> [Row; 10] {
     [
-        row(Step::Pause, "pause the cluster", &[Paused]).until("the operators confirm the pause"),
+        row(Step::Pause, "pause the cluster", &[Paused]).until("HyperShift's operators confirm the pause"),
         row(
             Step::ForbidRepairs,
             "forbid automatic repairs of etcd",
@@ -97,15 +97,15 @@ const fn rows(add_script: &'static str, starting: &'static [Guard]) -> [Row; 10]
         row(Step::StopEtcd, "stop etcd", API_DOWN).until("all pods have ended"),
         row(Step::AddScript, add_script, API_DOWN),
         row(Step::StartEtcd, "start etcd", API_DOWN)
-            .until("every member has put its data in place")
+            .until("every member has switched its data directory to the chosen data")
             .slow(),
         row(Step::RemoveScript, "remove the restore from etcd's pods", API_DOWN)
-            .until("the members serve, and their hashes are equal")
+            .until("the etcd members answer, and their data hashes are equal")
             .slow(),
         row(Step::AllowRepairs, "allow automatic repairs of etcd", starting),
         row(Step::StartServers, "start the API servers", starting)
-            .until("each has its replicas again, and a pod that is ready"),
+            .until("each API server Deployment has its replicas again, and a pod that is ready"),
         row(Step::Unpause, "unpause the cluster", &[HasData])
-            .until("the operators confirm the end of the pause, and etcd and the Deployments work"),
+            .until("HyperShift's operators confirm the end of the pause, and etcd and the Deployments work"),
     ]
 }

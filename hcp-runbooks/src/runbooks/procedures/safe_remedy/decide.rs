@@ -91,7 +91,7 @@ fn adopt_machine(reader: SideReader<'_>, name: &str) -> Decision<Vec<Effect>> {
     let (machine, all) = (paused_machine(reader, name)?, reader.machines()?);
     if machine.meta.is_deleted {
         return does_not_apply(format!(
-            "Machine {name} is being deleted, so its release would terminate the instance"
+            "Machine {name} is being deleted, so unpausing it would terminate the instance"
         ));
     }
     if reporting_node(reader, machine)?.is_none_or(|is_ready| !is_ready) {
@@ -104,7 +104,7 @@ fn adopt_machine(reader: SideReader<'_>, name: &str) -> Decision<Vec<Effect>> {
         if with_parts(machine, all).any(|part| part.counterpart(hostless.iter().copied()).is_some())
         {
             return does_not_apply(format!(
-                "Machine {name} has no Agent, and would install another host"
+                "Machine {name} has no Agent, and would provision another bare-metal host"
             ));
         }
     }
@@ -164,7 +164,7 @@ fn replace_volume(reader: SideReader<'_>, member: &str) -> Decision<Vec<Effect>>
     let set = etcd_set(reader)?;
     if !set.has_script || set.is_undone {
         return does_not_apply(
-            "no restore waits to fill a new volume, and empty members could start an empty cluster",
+            "no unfinished restore would write data to a new volume, and empty members could start an empty cluster",
         );
     }
     let cause = placement::unplaced_members(reader)?.into_iter().find(|(name, _)| name == member);

@@ -30,7 +30,7 @@ const NOT_CHECKED: [&str; 4] = [
     "image pulls",
     "admission of pods",
     "free processors and memory",
-    "the network path from the nodes to this site",
+    "the network path from the nodes to this management cluster",
 ];
 
 /// The newest data of a cluster, as the names and manifests in the store show them.

@@ -104,7 +104,9 @@ fn compare_objects(reader: SideReader<'_>, saved: &Inventory, found: &mut Foreca
     let Some(live) = found.checked(LIVE_OBJECTS, reader.live_keys())? else { return Ok(()) };
     if live.nodes.is_empty() && live.volumes.is_empty() && !saved.nodes.is_empty() {
         // Everything would look deleted.
-        let cause = "etcd has no Node and no volume, so it may have lost its data".to_owned();
+        let cause =
+            "etcd has no Node and no PersistentVolume objects, so it may have lost its data"
+                .to_owned();
         found.risks.push(Risk::NotChecked { what: LIVE_OBJECTS, cause });
         return Ok(());
     }

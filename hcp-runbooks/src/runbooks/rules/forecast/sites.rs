@@ -16,7 +16,7 @@ use crate::runbooks::data::view::workloads::EtcdSet;
 use crate::runbooks::rules::sides::Sides;
 use crate::runbooks::rules::{dns, placement};
 
-const FLAGS: &str = "the mirrors and other flags of the two operators";
+const FLAGS: &str = "the registry mirrors and other flags of the two HyperShift operators";
 
 pub(crate) fn compare_sites(sides: Sides<'_>, scope: StopScope) -> Decision<Forecast> {
     let Sides { source, destination, .. } = sides;

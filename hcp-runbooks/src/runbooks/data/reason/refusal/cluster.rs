@@ -32,18 +32,18 @@ subject! {
     }
     EtcdSharded { side: Side, name: String } = "etcd-sharded" {
         place: "StatefulSet {namespace}/{name} on the {side}",
-        problem: "StatefulSet {namespace}/{name} is a shard of etcd, which backups do not contain",
-        remedy: "use the procedure of HyperShift for this cluster",
+        problem: "StatefulSet {namespace}/{name} is a shard of etcd, and backups do not contain shards",
+        remedy: "use HyperShift's own documented procedure for this cluster",
     }
     EtcdGone { side: Side } = "etcd-gone" {
         place: "StatefulSet {namespace}/etcd on the {side}",
-        problem: "StatefulSet {namespace}/etcd is gone, and only the operator can create it",
+        problem: "StatefulSet {namespace}/etcd is gone, and only the control-plane operator can create it",
         remedy: "{BY_HAND}",
     }
     NoEtcdContainer { side: Side } = "no-etcd-container" {
         place: "StatefulSet {namespace}/etcd on the {side}",
         problem: "StatefulSet {namespace}/etcd has no container etcd",
-        remedy: "use the procedure of HyperShift for this cluster",
+        remedy: "use HyperShift's own documented procedure for this cluster",
     }
     EtcdUnreachable { side: Side, error: String } = "etcd-unreachable" {
         place: "StatefulSet {namespace}/etcd on the {side}",
@@ -52,20 +52,20 @@ subject! {
     }
     DataLost { side: Side, remedy: Remedy } = "data-lost" {
         place: "StatefulSet {namespace}/etcd on the {side}",
-        problem: "etcd in {namespace} has lost its data during this run",
+        problem: "etcd in {namespace} has lost its data while this operation was running",
         remedy: "{remedy}",
         next: remedy.actions(),
     }
     EtcdUnfit { side: Side, problem: String, remedy: Remedy } = "etcd-unfit" {
         place: "StatefulSet {namespace}/etcd on the {side}",
-        problem: "etcd on the {side} is too unhealthy for the API ({problem})",
+        problem: "etcd on the {side} is too unhealthy to serve the Kubernetes API ({problem})",
         remedy: "repair etcd on the {side} first, or {remedy}",
         next: remedy.actions(),
     }
     ClaimDeleted { side: Side, claim: String } = "claim-deleted" {
         place: "PersistentVolumeClaim {namespace}/{claim} on the {side}",
         problem: "claim {claim} is being deleted, so a stop of etcd would destroy its data",
-        remedy: "take a backup if etcd serves, then delete the pod that uses the claim",
+        remedy: "take a backup if etcd still answers, then delete the pod that uses the claim",
     }
     SmallVolume { side: Side, claim: String, capacity: u64, free: u64, needed: u64, remedy: Remedy }
     = "small-volume" {
@@ -123,7 +123,7 @@ subject! {
     CannotPause { cause: String } = "cannot-pause" {
         place: "HostedCluster {cluster}",
         problem: "the restore cannot pause the cluster: {cause}",
-        remedy: "a restore sets its own pause, so end the other pause just before you repeat the restore",
+        remedy: "a restore pauses the cluster itself, so remove the existing pause (spec.pausedUntil) just before you repeat the restore",
         next: [Unpause],
     }
     SignerReplaced = "etcd-signer-replaced" {
@@ -136,8 +136,8 @@ subject! {
     // The condition under which a remedy is safe does not hold.
     RemedyUnsafe { cause: String } = "remedy-unsafe" {
         place: "HostedCluster {cluster}",
-        problem: "this remedy does not apply now: {cause}",
-        remedy: "check the arguments and the context, or repeat the command that printed the remedy",
+        problem: "this repair command does not apply now: {cause}",
+        remedy: "check the arguments and the kubeconfig context, or repeat the command that printed the remedy",
     }
     NamespaceTerminating { name: String } = "namespace-terminating" {
         place: "Namespace {name} on the destination",
@@ -147,8 +147,8 @@ subject! {
     }
     SiteIsSource = "site-is-source" {
         place: "the management cluster",
-        problem: "the backups come from this very management cluster, so no standby site was checked",
-        remedy: "use the context of the standby site",
+        problem: "the backups come from this very management cluster, so no standby management cluster was checked",
+        remedy: "use the kubeconfig context of the standby management cluster",
     }
     QuotaExceeded { quota: String, resource: String, used: String, hard: String } = "quota-exceeded" {
         place: "ResourceQuota {namespace}/{quota}",
@@ -165,8 +165,8 @@ subject! {
     }
     PauseRemoved { side: Side, object: String, managers: String } = "pause-removed" {
         place: "{object} on the {side}",
-        problem: "somebody has removed the pause of {object}, so the API was not stopped; the \
-            field managers of its spec are: {managers}",
+        problem: "somebody has removed the pause (spec.pausedUntil) of {object}, so the API was \
+            not stopped; the field managers of its spec are: {managers}",
         remedy: "keep that tool or policy from resetting spec.pausedUntil, and run again; or undo \
             the run",
         next: [Undo],

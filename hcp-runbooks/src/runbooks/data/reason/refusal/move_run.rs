@@ -130,7 +130,7 @@ subject! {
         remedy: "save these volumes with OADP (Velero), delete these claims yourself, and try again",
     }
     HubMissing = "hub-missing" {
-        place: "the hub of MCE or ACM",
+        place: "the hub cluster of the multicluster engine (MCE) or of ACM",
         problem: "this move has marked the ManagedCluster of {cluster}, and does not find it now",
         remedy: "name the same hub as when the move began",
         next: [GiveHub],

@@ -8,9 +8,9 @@ subject! {
     // A recovery
     NoWholeBackup = "no-whole-backup" {
         place: "the store",
-        problem: "no backup of {cluster} with its objects and keys was found or named",
-        remedy: "check the store and the name; a backup of etcd alone can only be restored in \
-                 place",
+        problem: "no backup of {cluster} with its Kubernetes objects and encryption keys was found or named",
+        remedy: "check the backup store and the cluster name; a backup of etcd alone can only be \
+                 restored in place",
     }
     SeveralClusters { ids: String } = "several-clusters" {
         place: "the store",
@@ -35,50 +35,50 @@ subject! {
     }
     KeyNotInBackup { key: String } = "key-not-in-backup" {
         place: "the store",
-        problem: "Secrets in the backup need the encryption key {key}, which its objects lack",
-        remedy: "supply that key, or name a backup from before or after its rotation",
+        problem: "Secrets in the backup need the encryption key {key}, which is not among the Kubernetes objects saved with the backup",
+        remedy: "supply that key, or name a backup from before or after the key's rotation",
         next: [SupplyKey, NameBackup],
     }
     TooManyKeys { keys: String } = "too-many-keys" {
         place: "the store",
         problem: "Secrets in the backup need more encryption keys than a new control plane keeps: \
             {keys}",
-        remedy: "name a backup or a moment from before or after that rotation",
+        remedy: "name a backup or a point in time from before or after the key rotation",
         next: [NameBackup],
     }
     DataNewer { data: String, objects: String } = "data-newer" {
         place: "the store",
-        problem: "the data are from OpenShift {data}, but the saved HostedCluster has {objects}",
-        remedy: "name the release image of the data, or a backup from before the upgrade",
+        problem: "the etcd data are from OpenShift {data}, but the saved HostedCluster has {objects}",
+        remedy: "name the release image that matches the etcd data, or a backup from before the upgrade",
         next: [NameRecoveredRelease, NameBackup],
     }
     OwnerRecreates { owner: GitOps, objects: String, command: ShellCommand } = "owner-recreates" {
         place: "HostedCluster {cluster} on the source",
         problem: "{owner} owns {objects}, and would create a twin of the cluster (a second cluster with the same infraID) on the source",
-        remedy: "hand the cluster over: switch off its sync, run this on the source, and only then \
-            take these objects out of Git or the policy, with pruning off",
+        remedy: "take the cluster out of GitOps: switch off that tool's sync, run this on the \
+            source, and only then take these objects out of Git or the policy, with pruning off",
         commands: [command.clone()],
     }
     MirrorDiffers { pools: String, image: String } = "mirror-differs" {
         place: "Deployment hypershift/operator on the destination",
-        problem: "the destination uses other names for the release's images ({image}), so it would replace the nodes \
-            of {pools} during the move",
-        remedy: "give both operators the same --registry-overrides, and wait for the rollout",
+        problem: "the destination management cluster uses other names for the release's images \
+            ({image}), so it would replace the nodes of {pools} during the move",
+        remedy: "give the HyperShift operators of both management clusters the same --registry-overrides, and wait for the rollout",
     }
     NoPrivatePlatform { platform: String } = "no-private-platform" {
         place: "Deployment hypershift/operator on the destination",
-        problem: "{cluster} is private, but the destination creates no private endpoints",
+        problem: "{cluster} is private, but the destination management cluster creates no private endpoints",
         remedy: "install its operator with --private-platform={platform}",
     }
     PrivateOnAzure = "private-on-azure" {
         place: "HostedCluster {cluster}",
-        problem: "on Azure, the private endpoint of the nodes would keep pointing at the source",
+        problem: "on Azure, the private endpoint of the nodes would keep pointing at the source management cluster",
         remedy: "leave this cluster on its management cluster",
     }
     Contested { what: String, other: String } = "contested" {
         place: "the destination",
         problem: "{other} also needs {what}",
-        remedy: "recover one of the two clusters at another site",
+        remedy: "recover one of the two clusters on another management cluster",
     }
     SeveralSites { sites: String } = "several-sites" {
         place: "the store",
@@ -90,7 +90,7 @@ subject! {
     SourceRecords { time: Timestamp } = "source-records" {
         place: "the store",
         problem: "{cluster} was backed up or recorded at {time:.0}, so its old control plane is still running",
-        remedy: "move the cluster, or switch the source off",
+        remedy: "move the cluster, or switch the source off (the old management cluster)",
     }
     ClusterExists { is_deleted: bool } = "cluster-exists" {
         place: "HostedCluster {cluster} on the destination",
@@ -113,31 +113,31 @@ subject! {
     }
     RecoveryServes = "recovery-serves" {
         place: "HostedCluster {cluster} on the destination",
-        problem: "{cluster} has started on the destination, and may have new writes that an undo \
-                  would lose",
+        problem: "{cluster} has started on the destination management cluster, and may have new \
+                  writes that an undo would lose",
         remedy: "finish the recovery, or {STUCK_RECOVERY}",
     }
     ClusterAppeared = "cluster-appeared" {
         place: "HostedCluster {cluster} on the destination",
         problem: "somebody has created {cluster} during its recovery, perhaps Argo CD",
-        remedy: "stop that tool, do not delete the cluster, and {STUCK_RECOVERY}",
+        remedy: "stop the tool that has created the cluster, do not delete the cluster, and {STUCK_RECOVERY}",
     }
     SourceRuns { time: Timestamp } = "source-runs" {
         place: "the store",
         problem: "the old etcd of {cluster} was backed up at {time:.0}, so the old control plane is still running",
-        remedy: "undo the recovery; then move the cluster, or switch the source off and begin \
-                 again",
+        remedy: "undo the recovery; then move the cluster, or switch the source off (the old \
+                 management cluster) and begin again",
         next: [Undo],
     }
     SignerDiffers { name: String } = "signer-differs" {
         place: "Secret {namespace}/{name} on the destination",
         problem: "Secret {namespace}/{name} is missing or differs from the backup, so \
                   certificates or tokens of the cluster are invalid",
-        remedy: "write its data back from the objects in the backup, which `age --decrypt` opens",
+        remedy: "write the Secret's data back from the objects in the backup, which `age --decrypt` opens",
     }
     MachinesGone { machines: String } = "machines-gone" {
         place: "Namespace {namespace} on the destination",
-        problem: "somebody has deleted {machines}, so the pools would create new machines",
+        problem: "somebody has deleted {machines}, so the NodePools would create new machines",
         remedy: "if you want new machines, continue without the old nodes",
         next: [LeaveSilentNodes],
     }
@@ -145,8 +145,8 @@ subject! {
     // A clean-up
     NotSuperseded { why: &'static str } = "not-superseded" {
         place: "HostedCluster {cluster} on the source",
-        problem: "nothing proves that the source has only an old copy of {cluster}: {why}",
-        remedy: "check the name, and that you have not swapped the sides: give the management \
-            cluster that has the cluster now as the destination",
+        problem: "nothing proves that the source management cluster has only an outdated leftover of {cluster}: {why}",
+        remedy: "check the name, and that you have not swapped source and destination: give the \
+            management cluster that has the cluster now as the destination",
     }
 }

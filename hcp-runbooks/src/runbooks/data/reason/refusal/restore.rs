@@ -8,7 +8,7 @@ subject! {
     // Obstacles to a restore
     NewerManifest { manifest: String } = "newer-manifest" {
         place: "the store",
-        problem: "a newer version of this crate has written {manifest}, which may be the newest \
+        problem: "a newer version of this program has written {manifest}, which may be the newest \
             backup",
         remedy: "update this program, or name a backup",
         next: [NameBackup],
@@ -23,7 +23,7 @@ subject! {
     BranchInDoubt { cause: String } = "branch-in-doubt" {
         place: "the store",
         problem: "{cause}",
-        remedy: "choose a backup of the production by its id",
+        remedy: "choose a backup of the production cluster by its id",
         next: [NameBackup],
     }
     NoBackup = "no-backup" {
@@ -47,15 +47,15 @@ subject! {
     }
     NewestBackupLacksData { fuller: String, newest: String } = "newest-backup-lacks-data" {
         place: "the store",
-        problem: "etcd has lost data, or has gone back to older ones, since {fuller}; the newest \
+        problem: "etcd has lost data, or has gone back to older data, since {fuller}; the newest \
             backup is {newest}",
-        remedy: "choose a backup by its id, or accept the loss",
+        remedy: "choose a backup by its id, or accept the loss to use the newest backup anyway",
         next: [NameBackup],
     }
     NewestBackupUndone { older: String, newest: String } = "newest-backup-undone" {
         place: "the store",
-        problem: "etcd has gone back to the data of {older}, as after an undo; the newest backup, \
-            {newest}, has other data",
+        problem: "etcd has gone back to the data of {older}, as after an undone restore; the \
+            newest backup, {newest}, has other data",
         remedy: "choose a backup by id",
         next: [NameBackup],
     }
@@ -68,14 +68,14 @@ subject! {
     }
     BackupAndMoment = "backup-and-moment" {
         place: "the choices of the run",
-        problem: "the request names both a backup and a moment",
-        remedy: "choose either a backup or a moment",
+        problem: "the request names both a backup and a point in time",
+        remedy: "choose either a backup or a point in time",
     }
     FoldDiffers { backup: String } = "fold-differs" {
         place: "the store",
         problem: "the point-in-time backup {backup} can no longer be rebuilt identically, because \
             the backup that it was built on is gone",
-        remedy: "undo the run, and begin again",
+        remedy: "undo the operation, and begin again",
         next: [Undo],
     }
     NoReplicas { name: &'static str } = "no-replicas" {
@@ -98,15 +98,15 @@ subject! {
     }
     EtcdChanged = "etcd-changed" {
         place: "StatefulSet {namespace}/etcd",
-        problem: "etcd of {cluster} was changed since this plan, for example by another restore",
+        problem: "etcd of {cluster} was changed since this restore was planned, for example by another restore",
         remedy: "look at the cluster, and plan again if you still need a restore",
     }
 
     // During a restore and its undo
     RestoreReplaced = "restore-replaced" {
         place: "Lease {namespace}/hcp-runbook",
-        problem: "another restore has replaced this one",
-        remedy: "plan again to see the other run",
+        problem: "another restore has replaced this restore",
+        remedy: "plan again to see the other restore",
     }
     RestoreBeingUndone = "restore-being-undone" {
         place: "Lease {namespace}/hcp-runbook",
@@ -116,21 +116,21 @@ subject! {
     }
     RestoredDataNotServed { since: Timestamp } = "restored-data-not-served" {
         place: "StatefulSet {namespace}/etcd",
-        problem: "the API was started since the restore of {since:.0}, and etcd does not serve its \
-            data now",
+        problem: "the API was started since the restore of {since:.0}, and etcd does not serve \
+            the restored data now",
         remedy: "repair etcd and run again, or {ANEW}",
         next: [RestoreAnew],
     }
     RestoredDataWritten { since: Timestamp } = "restored-data-written" {
         place: "StatefulSet {namespace}/etcd",
-        problem: "the restore of {since:.0} has put its data in place, and etcd has received writes since",
+        problem: "the restore of {since:.0} has replaced etcd's data, and etcd has received writes since",
         remedy: "repair the API servers and run again to finish the restore; to restore once more, {ANEW}",
         next: [RestoreAnew],
     }
     RestoreOutdated { since: Timestamp, remedy: Remedy } = "restore-outdated" {
         place: "Lease {namespace}/hcp-runbook",
-        problem: "this restore was planned at {since:.0}, and the cluster has served or was backed \
-            up since",
+        problem: "this restore was planned at {since:.0}, and the cluster has served requests or \
+            was backed up since",
         remedy: "{remedy}",
         next: remedy.actions(),
     }
@@ -141,7 +141,7 @@ subject! {
     }
     ReplacementHasNoUndo = "replacement-has-no-undo" {
         place: "Lease {namespace}/hcp-runbook",
-        problem: "this restore replaces another one, and cannot be undone",
+        problem: "this restore replaces an earlier, unfinished restore, and cannot be undone",
         remedy: "finish this restore, or {ANEW}",
         next: [RestoreAnew],
     }
@@ -160,16 +160,16 @@ subject! {
     }
     WritesCannotBeSaved = "writes-cannot-be-saved" {
         place: "StatefulSet {namespace}/etcd",
-        problem: "etcd in {namespace} does not serve, so the writes that it may have got since the \
-            restore cannot be backed up",
+        problem: "etcd in {namespace} does not serve requests, so the writes that it may have \
+            received since the restore cannot be backed up",
         remedy: "repair etcd and undo again, or {ANEW}",
         next: [RestoreAnew],
     }
     LastWritesMissing = "last-writes-missing" {
         place: "StatefulSet {namespace}/etcd",
-        problem: "the members of etcd in {namespace} that serve lack the last writes, which the \
+        problem: "the members of etcd in {namespace} that answer lack the last writes, which the \
             volume of another member may have",
-        remedy: "{ANEW}; each volume keeps its data in data.before-…",
+        remedy: "{ANEW}; each volume keeps its data in the directory data.before-…",
         next: [RestoreAnew],
     }
     OldDataGone = "old-data-gone" {
@@ -183,7 +183,7 @@ subject! {
     // Backups and their way to the members
     NoUrl = "no-url" {
         place: "the delivery of the backup",
-        problem: "members can download only a plain backup in S3",
+        problem: "etcd members can download a backup themselves only if it is in S3, uncompressed and unencrypted",
         remedy: "send the backup through the API server",
         next: [DeliverThroughApiServer],
     }

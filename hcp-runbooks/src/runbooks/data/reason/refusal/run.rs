@@ -7,7 +7,7 @@ subject! {
 
     // Arguments
     NotPem = "not-pem" {
-        place: "the certificate authority of the store",
+        place: "the certificate authority of the backup store",
         problem: "the certificate authority must be the text of a certificate in PEM, not the name \
             of its file",
         remedy: "read the file, and give its text",
@@ -29,34 +29,34 @@ subject! {
     // The journal
     ClusterRecreated = "cluster-recreated" {
         place: "Lease {namespace}/hcp-runbook",
-        problem: "a run on a deleted HostedCluster of this name is not finished",
+        problem: "a restore, move or recovery of a deleted HostedCluster of this name is not finished",
         remedy: "delete Lease {namespace}/hcp-runbook to abandon that run",
     }
     AnotherRun = "another-run" {
         place: "Lease {namespace}/hcp-runbook",
-        problem: "another run has begun in {namespace}",
-        remedy: "plan again to see the other run",
+        problem: "another restore, move or recovery has begun in {namespace}",
+        remedy: "plan again to see the other operation",
         next: [Wait],
     }
     RunEnded = "run-ended" {
         place: "Lease {namespace}/hcp-runbook",
-        problem: "this run in {namespace} has ended since it was planned",
+        problem: "this restore, move or recovery in {namespace} has ended since it was planned",
         remedy: "plan again to see the state of the cluster",
     }
     JournalGone = "journal-gone" {
         place: "Lease {namespace}/hcp-runbook",
-        problem: "Lease {namespace}/hcp-runbook with the record of this run is gone",
+        problem: "Lease {namespace}/hcp-runbook with the saved progress of this restore, move or recovery is gone",
         remedy: "unless another process has ended the run, {BY_HAND}",
     }
     JournalLeft { error: String } = "journal-left" {
         place: "Lease {namespace}/hcp-runbook",
-        problem: "the run is complete, so do not run it again",
-        remedy: "delete Lease {namespace}/hcp-runbook if it is left ({error})",
+        problem: "the operation is complete, so do not run it again",
+        remedy: "delete Lease {namespace}/hcp-runbook if it still exists ({error})",
     }
     OtherFormat = "other-format" {
         place: "Lease {namespace}/hcp-runbook",
-        problem: "Lease {namespace}/hcp-runbook has an unfinished run of another version of this \
-            crate",
+        problem: "Lease {namespace}/hcp-runbook has an unfinished operation that another version \
+            of this program has begun",
         remedy: "finish or undo the run with the program that began it, or {BY_HAND}",
     }
     OtherRunbook = "other-runbook" {
@@ -68,7 +68,7 @@ subject! {
     NothingToUndo { runbook: &'static str } = "nothing-to-undo" {
         place: "Lease {namespace}/hcp-runbook",
         problem: "no {runbook} of {cluster} is unfinished",
-        remedy: "there is nothing to undo, and a finished run cannot be undone",
+        remedy: "there is nothing to undo, and a finished restore, move or recovery cannot be undone",
     }
     Unchecked { cause: String } = "unchecked" {
         place: "HostedCluster {cluster}",
@@ -85,20 +85,21 @@ subject! {
     }
     AnotherKey { key: String } = "another-key" {
         place: "Lease {namespace}/hcp-runbook",
-        problem: "a run with the key {key:?} is not finished",
+        problem: "an operation with the idempotency key {key:?} is not finished",
         remedy: "wait until it finishes, or resume it with that key",
         next: [Wait],
     }
     ResultUnknown { key: String, lease: String, begun: Timestamp } = "result-unknown" {
         place: "Lease {lease}",
-        problem: "the run with the key {key:?} began at {begun:.0}, and has ended without a \
-            result: it was closed or replaced, or somebody has deleted its journal",
-        remedy: "look at the cluster, and use another key if you need a new run",
+        problem: "the operation with the idempotency key {key:?} began at {begun:.0}, and has \
+            ended without a result: it was closed or replaced, or somebody has deleted its saved \
+            progress (journal)",
+        remedy: "look at the cluster, and use another idempotency key if you need a new run",
     }
     KeyUnreadable { lease: String } = "key-unreadable" {
         place: "Lease {lease}",
         problem: "this idempotency key was used before, and this version cannot read its record \
             in Lease {lease}",
-        remedy: "update this program, or use another key if you need a new run",
+        remedy: "update this program, or use another idempotency key if you need a new run",
     }
 }
