@@ -40,7 +40,8 @@ impl fmt::Display for Severity {
     }
 }
 
-/// A rule that was broken, together with the values that broke it.
+/// The kind of problem that a check has found, such as a violated version skew limit, together with
+/// the values that caused the problem.
 ///
 /// Each concern has one enumeration of rules. Write such an enumeration with [`rules!`](crate::rules). `Display` describes the problem in lower
 /// case, without the place.
@@ -141,8 +142,8 @@ impl<R> Finding<R> {
 }
 
 impl<R> Report<R> {
-    /// Returns `true` if the check has passed: no finding is a refusal. The report can still have
-    /// warnings and notices.
+    /// Returns `true` if the check has passed: no finding has the severity
+    /// [`Refusal`](Severity::Refusal). The report can still have warnings and notices.
     #[must_use]
     pub fn is_allowed(&self) -> bool {
         self.worst() < Some(Severity::Refusal)

@@ -149,7 +149,8 @@ impl Fleet {
         Ok(fleet)
     }
 
-    /// Builds a fleet from parsed objects.
+    /// Builds a fleet from Kubernetes objects that are already parsed, such as `HostedCluster`s and
+    /// `NodePool`s.
     ///
     /// The fleet uses hosted clusters, node pools, etcd's `StatefulSet`s, and the operator's
     /// `ConfigMap` and Deployment. Other objects are ignored. Errors go to [`Self::unreadable`].

@@ -104,8 +104,8 @@ crate::rules! {
             /// The number of these nodes.
             count: usize,
         } = "skew-kube-proxy-unknown",
-            "kube-proxy was not checked on {count} of the nodes, because no such pod of kube-system \
-             was read",
+            "kube-proxy was not checked on {count} of the nodes, because its version is unknown: \
+             no such pod of kube-system was read, and no version was given",
             "if the cluster runs kube-proxy in pods, add those pods, or the permission to list them";
         /// The input has no API server or no node, so nothing was compared.
         ComponentMissing {

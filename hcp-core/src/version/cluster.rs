@@ -85,7 +85,7 @@ impl VersionConflict {
 }
 
 impl ClusterVersions {
-    /// Adds the versions that one JSON object contains.
+    /// Adds the component versions from one JSON document of `kubectl` output, such as a Node.
     ///
     /// The object can be a Node, a Pod or `DaemonSet` in `kube-system`, the output of
     /// `kubectl version -o json`, or the response of `/version`. Other objects are ignored. If you

@@ -179,7 +179,7 @@ impl ProxyService {
     }
 
     /// Replaces the targets, the rules and the options of one component in a single step. Scrapes
-    /// in progress keep the old endpoint.
+    /// in progress keep the old settings.
     ///
     /// # Errors
     ///

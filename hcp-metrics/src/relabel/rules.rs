@@ -178,7 +178,8 @@ impl Rules {
         self.applier().apply(labels)
     }
 
-    /// Returns `true` if the rules keep the series, without changing its labels.
+    /// Returns `true` if the series is kept, and `false` if the rules drop the series. This method
+    /// only decides: it does not change `labels`.
     ///
     /// The call allocates no memory once the rules have cached the metric name.
     ///

@@ -80,8 +80,9 @@ impl Rule {
         Reader::new(Some(spelling)).yaml(text)
     }
 
-    /// Reads a list of relabel rules from a part of a parsed file. If `spelling` is `None`, it is
-    /// detected from the keys, as in [`Self::list_from_yaml`].
+    /// Reads a list of relabel rules from a part of a parsed file. `spelling` selects the key names
+    /// of Prometheus or of prometheus-operator. With `None`, the spelling is detected from the
+    /// keys, as in [`Self::list_from_yaml`].
     ///
     /// # Errors
     ///
