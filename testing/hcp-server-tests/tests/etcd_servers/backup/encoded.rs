@@ -145,7 +145,7 @@ async fn each_recipient_opens_a_backup_and_another_key_is_named() {
         store.clone().with_identities(key).copy_to(&backup, &mut sink()).await.unwrap();
     }
     for (store, expected) in [
-        (store.clone(), "no identity"),
+        (store.clone(), "no private key (age identity)"),
         (store.with_identities(other.1), "private key (age identity) belongs to age1"),
     ] {
         let error = store.fetch(&backup, &directory.path().join("copy")).await.unwrap_err();
