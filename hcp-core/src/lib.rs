@@ -90,7 +90,7 @@
 //!   `kube_error` classifies API errors. They need the feature `kube`.
 //! - `Reloading` (feature `reload`) reads a token or a certificate again when its file changes.
 //! - `ServerVerifier` (feature `tls`) trusts a self-signed server certificate.
-//! - [`user_agent`] has the `User-Agent` header that the `hcp` crates send.
+//! - [`user_agent`](mod@user_agent) has the `User-Agent` header that the `hcp` crates send.
 //!
 //! # Add the crate
 //!
