@@ -347,7 +347,7 @@ impl fmt::Display for Reason {
             }
             Self::QuorumWithout { member, healthy, voters, quorum } => write!(
                 f,
-                "without {member} {healthy} of {voters} voters are healthy, and the quorum is {quorum}"
+                "without {member}, {healthy} of {voters} voters are healthy, and the quorum is {quorum}"
             ),
             Self::NoQuorumWithout { member, healthy, voters, quorum } => write!(
                 f,

@@ -181,9 +181,10 @@ impl NodeDrain {
         self
     }
 
-    /// Sets how long the drain waits for an evicted pod on an unresponsive node. On such a node,
-    /// the drain does not wait for volumes. A node that is only cut off from the network still runs
-    /// these pods. Default: five minutes after the pod's grace period.
+    /// Skips a pod on an unresponsive node this long after its eviction, so that the drain ends
+    /// sooner. With this setting, the drain also does not wait for that node's volumes to detach.
+    /// A node that is only cut off from the network still runs the skipped pods.
+    /// Default: a pod is skipped five minutes after its grace period.
     #[must_use]
     pub fn with_dead_node_timeout(mut self, timeout: Duration) -> Self {
         self.pod_choice.dead_node_timeout = Some(signed(timeout));

@@ -309,7 +309,7 @@ impl Rule for RolloutRule {
             Self::DrainPostponed { .. } => "remove that cause: repair or move these pods, or correct their PodDisruptionBudget; other nodes are drained first",
             Self::WorkloadDown { is_awaited: true, .. } => "if this lasts, repair the workload, or exempt it with `with_exempt_pods`; no further node is drained until then",
             Self::WorkloadDown { .. } => "check the workload; the rollout does not wait for it, because it has no PodDisruptionBudget",
-            Self::WorkloadUnchecked { .. } => "check the workload; for Deployments, StatefulSets and ReplicaSets, the permission `get` lets the rollout check this itself",
+            Self::WorkloadUnchecked { .. } => "check that the workload was scaled down on purpose; with the permission `get` for Deployments, StatefulSets and ReplicaSets, the rollout reads their replica counts itself",
             Self::GateClosed { .. } => "remove that cause, and the drain resumes; if the drain itself makes the gate's check fail, use `Gate::only_before_cordon`; if the gate waits for the cordon, use `Gate::only_after_drain`",
             Self::GateUnanswered { .. } => "check that the server that answers the check (gate) that guards each drain returns after the update; no further node is cordoned until then",
             Self::LastReadyPod { .. } => "wait; to wait without a timeout, give the workload a PodDisruptionBudget, and to evict at once, use `with_exempt_pods`",

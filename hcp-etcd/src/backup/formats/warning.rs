@@ -178,7 +178,7 @@ impl fmt::Display for DataWarning {
             ),
             Self::OtherData { holder, revision, cause } => write!(
                 f,
-                "{} has other data, up to revision {revision}, which are not restored: {cause}",
+                "{} has other data than the chosen backup, up to revision {revision}, and these data are not restored: {cause}",
                 holder.escape_debug()
             ),
             Self::LivingCopy { backup, time } => write!(

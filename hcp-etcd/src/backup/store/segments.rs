@@ -57,7 +57,10 @@ impl BackupStore {
     ///
     /// # Errors
     /// [`BackupError::Store`] if the store cannot be read.
-    #[deprecated(since = "0.1.2", note = "use `verify_segments`, which also names unproved seams")]
+    #[deprecated(
+        since = "0.1.2",
+        note = "use `verify_segments`, which also reports where a recording was resumed without proof of the same history"
+    )]
     #[doc(hidden)]
     pub async fn check_segments(&self, cluster: &str) -> Result<Vec<BackupError>, BackupError> {
         Ok(self.verify_segments(cluster).await?.damage)

@@ -19,14 +19,14 @@ use crate::runbooks::data::steps::Direction;
 use crate::runbooks::tasks::recover::SourceIsOff;
 
 /// A restore, a move or a recovery that has not been planned yet. `C` is the type of its choices.
-#[must_use = "a request does nothing by itself"]
+#[must_use = "a request does nothing until you plan and run it"]
 pub struct Request<C> {
     inputs: RunInputs,
     choices: PhantomData<C>,
 }
 
 /// A [`Request`] with a key. However often you plan it or give it a turn, it happens once.
-#[must_use = "a request does nothing by itself"]
+#[must_use = "a request does nothing until you plan and run it"]
 pub struct Once(RunInputs);
 
 /// Gives the etcd of `cluster`, such as `clusters/prod`, the data of a backup. All later writes are lost.

@@ -242,7 +242,8 @@ impl EtcdTask {
             if let Some(period) = rule.continuous_period {
                 recorder = recorder.with_period(period);
             }
-            let filter = self.context.cause_log.filter(&self.cluster, "the recording is suspended");
+            let filter =
+                self.context.cause_log.filter(&self.cluster, "the continuous backup is suspended");
             let recorder = recorder.with_log_filter(filter);
             Box::new(recorder.keeping(time).with_metrics(&self.context.metrics))
         });

@@ -35,7 +35,7 @@ use crate::topology::{EtcdUrl, MemberName};
 ///
 /// # async fn example(store: BackupStore) -> Result<(), Box<dyn std::error::Error>> {
 /// let mut host = HostOptions::new("etcd-0".parse()?, "/var/lib/etcd");
-/// host.owner = Some((0, 0)); // etcd's user id and group id; required on a new disk
+/// host.owner = Some((999, 999)); // etcd's user id and group id; required on a new disk
 /// let plan = HostRestore::plan(&store, RestoreRequest::new("main"), host).await?;
 /// println!("{plan}");
 /// println!("{}", plan.run().await?); // says when etcd may be started

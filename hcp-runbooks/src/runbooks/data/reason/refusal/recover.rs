@@ -55,8 +55,9 @@ subject! {
     OwnerRecreates { owner: GitOps, objects: String, command: ShellCommand } = "owner-recreates" {
         place: "HostedCluster {cluster} on the source",
         problem: "{owner} owns {objects}, and would create a twin of the cluster (a second cluster with the same infraID) on the source",
-        remedy: "take the cluster out of GitOps: switch off that tool's sync, run this on the \
-            source, and only then take these objects out of Git or the policy, with pruning off",
+        remedy: "take the cluster out of GitOps: switch off that tool's sync, remove its ownership \
+            marks on the source management cluster with the printed command, and only then take \
+            these objects out of Git or the policy, with pruning off",
         commands: [command.clone()],
     }
     MirrorDiffers { pools: String, image: String } = "mirror-differs" {

@@ -35,7 +35,7 @@ subject! {
     AnotherRun = "another-run" {
         place: "Lease {namespace}/hcp-runbook",
         problem: "another restore, move or recovery has begun in {namespace}",
-        remedy: "plan again to see the other operation",
+        remedy: "plan again to see which restore, move or recovery has begun, and wait until it has ended",
         next: [Wait],
     }
     RunEnded = "run-ended" {
