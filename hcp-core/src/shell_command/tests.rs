@@ -70,7 +70,7 @@ proptest! {
     ) {
         let command = words.iter().fold(ShellCommand::new("oc"), ShellCommand::arg);
         let script = format!("oc() {{ printf '%s\\n' \"$@\"; }}; {command}");
-        let printed = Command::new("sh").args(["-c", &script]).output().unwrap().stdout;
+        let printed = Command::new("/bin/sh").args(["-c", &script]).output().unwrap().stdout;
         prop_assert_eq!(String::from_utf8(printed).unwrap(), words.join("\n") + "\n");
 
         let mut found = Vec::new();
