@@ -48,8 +48,8 @@ const OPERATORS_START: Duration = Duration::from_secs(30 * 60);
 /// The same for an operator that fails before the first version. A single conflict also sets that condition.
 const START_GRACE: Duration = Duration::from_secs(60);
 
-/// The time that a busy operator gets to write the condition `Available` of a new cluster.
-const FIRST_REPORT: Duration = Duration::from_secs(5 * 60);
+/// The time until a new cluster has the condition `Available`.
+const FIRST_REPORT: Duration = Duration::from_secs(20);
 
 /// A hosted cluster and its node pools, with the states of their rollouts.
 pub(crate) struct ClusterView<'a> {
@@ -206,7 +206,8 @@ impl<'a> ClusterView<'a> {
 
     /// Returns `true` for a new cluster whose etcd and API are not due yet.
     pub(super) fn is_starting(&self) -> bool {
-        // The operator writes some other conditions first. Only `Available` shows a start.
+        // The operator writes `Available` within seconds, after some other conditions. Only `Available` shows a
+        // start.
         let created = self.work.and_then(|work| work.since);
         let is_reported = find(self.cluster.conditions(), AVAILABLE).is_some()
             || created > Some(self.now - FIRST_REPORT);

@@ -204,9 +204,7 @@ fn a_new_cluster_needs_no_etcd_while_its_first_conditions_are_written() {
         (None, 0, Severity::Unknown),
         (Some("ValidAWSIdentityProvider"), 0, Severity::Unknown),
         (Some("ValidGCPCredentials"), 0, Severity::Unknown),
-        (Some("ValidAWSIdentityProvider"), 4, Severity::Unknown),
-        (None, 4, Severity::Unknown),
-        (Some("ValidAWSIdentityProvider"), 6, Severity::Warning),
+        (Some("ValidAWSIdentityProvider"), 1, Severity::Warning),
     ] {
         let mut seen = observed(|prod| {
             prod["metadata"]["creationTimestamp"] = json!(minutes_ago(minutes));
