@@ -46,8 +46,8 @@ impl Etcdutl {
         let [major, minor, _] = self.version;
         match parse(text) {
             Some([newer, than, _]) if (newer, than) > (major, minor) => Err(self.error(format!(
-                "version {major}.{minor} is older than the cluster of the snapshot, {text}; use the etcdutl of \
-                 that version"
+                "version {major}.{minor} is older than the etcd cluster that the snapshot was taken \
+                 from, which ran {text}; use the etcdutl of that etcd version"
             ))),
             _ => Ok(()),
         }

@@ -19,7 +19,8 @@ pub enum RestoreError {
     Members(#[from] TopologyError),
     /// Only one member should be restored, but it is not in the list of members, or the time is missing.
     #[error(
-        "{only} cannot be restored alone; list all members, and set `began` to the same time on every host"
+        "{only} cannot be restored alone; list all members, and set the restore's start time (option \
+         `began`) to the same time on every host"
     )]
     Alone {
         /// The member.
@@ -27,8 +28,9 @@ pub enum RestoreError {
     },
     /// Only a minority of the cluster should be restored. The others would still have the quorum, with other data.
     #[error(
-        "{} would go on without the restored data; restore all members together, or, if those \
-         members are gone for good, give the restored members new names",
+        "{} would go on without the restored data, because fewer members than a quorum would be \
+         restored; restore all members together, or, if the other members are gone for good, give \
+         the restored members new names",
         .others.join(" and ")
     )]
     Minority {
@@ -47,16 +49,17 @@ pub enum RestoreError {
         problem: String,
     },
     /// A member is still running.
-    #[error("etcd runs on {}; stop all members, and restore again", .data_dir.display())]
+    #[error("etcd runs on the data directory {}; stop all members, and restore again", .data_dir.display())]
     Running {
         /// The data directory of the member.
         data_dir: PathBuf,
     },
     /// The member keeps its log in another directory.
     #[error(
-        "etcd with the data in {} keeps its write-ahead log elsewhere (--wal-dir), and would \
-         write that log over the restored data; name the directory of the log in a restore on \
-         this host; or rename the directory `member`, and start etcd without --wal-dir",
+        "etcd with the data in {} keeps its write-ahead log elsewhere (--wal-dir), and would write \
+         that log over the restored data; run the restore on this host, and give it the path of \
+         that WAL directory; or rename the subdirectory `member` of the data directory, and start \
+         etcd without --wal-dir",
         .data_dir.display()
     )]
     LogElsewhere {
@@ -74,7 +77,8 @@ pub enum RestoreError {
     },
     /// A data directory contains the data of another member.
     #[error(
-        "{} has the data of {found}, not of {member}; give each member its own directory, or move `member` out of this one",
+        "{} has the data of {found}, not of {member}; give each member its own directory, or move \
+         the subdirectory `member` out of this data directory",
         .data_dir.display()
     )]
     Exchanged {

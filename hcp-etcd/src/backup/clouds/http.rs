@@ -127,7 +127,8 @@ impl Http {
                 | CertificateError::Other(_),
             )) => (
                 HttpErrorKind::Unknown,
-                "; the server's CA is not trusted: name its file in AWS_CA_BUNDLE (S3) or SSL_CERT_FILE, or add it to `tls`",
+                "; the server's CA is not trusted: name its file in AWS_CA_BUNDLE (S3) or \
+                 SSL_CERT_FILE, or add the CA to `tls` in the backup store's configuration",
             ),
             Some(rustls::Error::InvalidCertificate(_)) => (
                 HttpErrorKind::Unknown,

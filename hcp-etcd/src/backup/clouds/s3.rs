@@ -88,7 +88,9 @@ impl S3Config {
             .is_err()
         {
             return Err(BackupError::Config(
-                "the bucket or the region is malformed; write its name, not its ARN".to_owned(),
+                "the bucket or the region is malformed; write the names of the bucket and the \
+                 region, not an ARN"
+                    .to_owned(),
             ));
         }
         if let Some(key) = &self.kms_key {

@@ -41,9 +41,10 @@ impl Codec {
     pub(in crate::backup) fn for_attachments(&self) -> Result<Encoding, BackupError> {
         let encoding = Encoding { zstd: false, age_recipients: self.public_keys() };
         let remedy = if cfg!(feature = "age") {
-            "give the store the public age keys of the recipients"
+            "configure age recipients (public keys) for this backup store"
         } else {
-            "build this program with the feature `age`, and give the store recipients"
+            "build this program with the feature `age`, and configure age recipients (public keys) \
+             for this backup store"
         };
         if encoding.is_encrypted() {
             Ok(encoding)

@@ -109,7 +109,8 @@ pub enum BackupError {
     /// A file is encrypted, and the store has no identity that opens it. Give it one with
     /// `BackupStore::with_identities`.
     #[error(
-        "{object} is encrypted to {}, but {}; give the store the matching private key",
+        "{object} is encrypted to {}, but {}; configure the matching private key (age identity) for \
+         this backup store",
         keys(recipients),
         if offered.is_empty() { "no private key (age identity) was given".to_owned() } else { format!("the given private key (age identity) belongs to {}", keys(offered)) }
     )]
@@ -123,7 +124,9 @@ pub enum BackupError {
         offered: Vec<String>,
     },
     /// The destination of a copy has failed.
-    #[error("cannot write the copy of {object}; check that its destination exists, and has space")]
+    #[error(
+        "cannot copy {object} out of the backup store; check that the destination exists, and has space"
+    )]
     #[non_exhaustive]
     Output {
         /// The file in the store.
@@ -188,7 +191,8 @@ pub enum BackupError {
         problem: &'static str,
     },
     /// A time stands for two states, because the clock of the recorder has stepped back.
-    #[error("{time} occurred twice, because the recorder's clock stepped back; name a revision instead of a time{}", nearest(*proved_before, *proved_after))]
+    #[error("{time} occurred twice, because the system clock stepped back during the continuous backup; name a \
+        revision instead of a time{}", nearest(*proved_before, *proved_after))]
     #[non_exhaustive]
     RepeatedTime {
         /// The time.
@@ -214,7 +218,8 @@ pub enum BackupError {
     },
     /// The store requires encryption, and the data would be plain.
     #[error(
-        "the store requires encryption, so nothing was written; configure age recipients, and do not ask for plain snapshots"
+        "the store requires encryption, so nothing was written; configure age recipients (public \
+         keys), and do not ask for unencrypted snapshots"
     )]
     #[non_exhaustive]
     EncryptionRequired,

@@ -85,7 +85,8 @@ pub enum ImportProblem {
     BrokenArchive(Archive, io::Error),
     /// A zip or tar file has this number of files, and not exactly one database among them.
     #[error(
-        "it has {0} files, and not exactly one is a database; unpack the right one, and import that"
+        "it has {0} files, of which either none or several look like an etcd database; unpack the \
+         snapshot or database that you want, and import that file"
     )]
     NoSingleDatabase(usize),
     /// The content has more than this number of bytes, which is [`ImportOptions::size_limit`].
@@ -104,7 +105,10 @@ pub enum ImportProblem {
     )]
     Damaged(Box<SnapshotError>),
     /// The stated time has not come yet. Correct [`ImportOptions::time`].
-    #[error("its time {0} is in the future; correct the time of the import")]
+    #[error(
+        "the time given for this snapshot, {0}, is in the future; give the time at which the snapshot was \
+        taken"
+    )]
     FromFuture(Timestamp),
     /// A tar file is cut or damaged.
     #[error(

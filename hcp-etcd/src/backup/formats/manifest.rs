@@ -409,7 +409,9 @@ impl fmt::Display for Backup {
         {
             write!(
                 f,
-                "\n  note: not proved to continue the backup {}, and may lack writes from that backup; too little history is left to compare the two",
+                "\n  note: not proved to continue the backup {}, so this backup may lack writes from \
+                 that earlier backup; too little of etcd's revision history is left to compare the \
+                 two backups",
                 after.escape_debug()
             )?;
         }

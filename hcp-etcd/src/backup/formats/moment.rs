@@ -89,9 +89,9 @@ impl fmt::Display for UnprovedSeam {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "the continuous backup was resumed after revision {} WITHOUT PROOF that etcd still \
-             had the same history; if etcd was restored then, a point-in-time restore across that \
-             revision gives wrong data",
+            "the continuous backup was resumed after revision {} WITHOUT PROOF that etcd still had \
+             the same history; if etcd was restored during the interruption, a point-in-time \
+             restore across that revision gives wrong data",
             self.revision
         )
     }

@@ -65,8 +65,10 @@ impl Tally {
         if (self.size, found) == (size, sha256) {
             return Ok(());
         }
-        let problem =
-            format!("has {} bytes with SHA-256 {found}, not {size} with {sha256}", self.size);
+        let problem = format!(
+            "has {} bytes with SHA-256 {found}, but should have {size} bytes with SHA-256 {sha256}",
+            self.size
+        );
         Err(BackupError::Damaged { object: object.to_string(), problem })
     }
 }

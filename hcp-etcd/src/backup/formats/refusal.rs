@@ -28,7 +28,10 @@ pub enum RestoreRefusal {
     /// [`RestoreRequest::ignore_survivor`](crate::backup::RestoreRequest::ignore_survivor) to
     /// restore without the newer data.
     #[error(
-        "{survivor}, and the backup store ends at revision {revision}; back up the surviving member and restore that backup, or choose to ignore its newer data{}", if *is_proved { "" } else { "; that member's data MAY LACK writes that the store has, so compare the numbers of keys" }
+        "{survivor}, and the backup store ends at revision {revision}; back up the surviving \
+         member and restore that backup, or choose to ignore its newer data{}",
+        if *is_proved { "" } else { "; that member's data MAY LACK writes that the store has, so compare the numbers \
+            of keys in the member's data and in the backup before you choose" }
     )]
     #[non_exhaustive]
     Survivor {
@@ -51,21 +54,25 @@ pub enum RestoreRefusal {
         revision: u64,
     },
     /// The caller has named a run whose data etcd has used on this host.
-    #[error("the restore run {} is over, because etcd has used its data; to restore again, give no run id on the first host", run.escape_debug())]
+    #[error("the restore run {} is over, because etcd has used its data; to restore again, give no run id on the \
+        first host, and give the new run id that it prints on all other hosts", run.escape_debug())]
     #[non_exhaustive]
     RunIsOver {
         /// The id of the run.
         run: String,
     },
     /// The caller has named a run that would lower the revision of this member.
-    #[error("this member has data from after the restore run {}, so clients would miss changes; begin a new restore on this host, and give the new run id on all other hosts", run.escape_debug())]
+    #[error("this member has data from after the restore run {}, so that run would lower etcd's revision, and \
+        clients would miss changes; begin a new restore on this host, and give the new run id on \
+        all other hosts", run.escape_debug())]
     #[non_exhaustive]
     RunIsOlder {
         /// The id of the run.
         run: String,
     },
     /// The data directory has no data of etcd, but a directory just above or below has.
-    #[error("{} has no data of etcd, but {} has; name the directory that etcd uses, or rename the folder `member` there if etcd no longer uses it", data_dir.display(), found.display())]
+    #[error("{} has no data of etcd, but {} has; name the directory that etcd uses, or, if etcd no longer uses \
+        the data that were found, rename their folder `member`", data_dir.display(), found.display())]
     #[non_exhaustive]
     OtherDirectory {
         /// The given directory.
@@ -145,7 +152,10 @@ pub enum RestoreRefusal {
     },
     /// Two clusters are backed up under one name, and the copy has newer data than the original.
     #[error(
-        "two etcd clusters are backed up under this name, and the store cannot tell which is the production cluster: the original has the backup {} and data up to {original_time:.0}; a copy at other addresses has the backup {} from {copy_time:.0}; to declare which backups are the right ones, accept the branch of the production, or name a backup",
+        "two etcd clusters are backed up under this name, and the store cannot tell which is the \
+         production cluster: the original has the backup {} and data up to {original_time:.0}; a \
+         copy at other addresses has the backup {} from {copy_time:.0}; declare which cluster is \
+         production by accepting its backup, or choose a backup by its id",
         original.escape_debug(), copy.escape_debug()
     )]
     #[non_exhaustive]
@@ -160,7 +170,9 @@ pub enum RestoreRefusal {
         copy_time: Timestamp,
     },
     /// The record of the accepted branch is damaged, has no trusted signature, or has a newer format.
-    #[error("{} says which of two etcd clusters is the production cluster, but cannot be read; accept the branch of the production again (declare which backups are from production), or name a backup", record.escape_debug())]
+    #[error("{} says which of two etcd clusters is the production cluster, but cannot be read; declare again \
+        which cluster is production by accepting one of its backups, or choose a backup by its \
+        id", record.escape_debug())]
     #[non_exhaustive]
     BranchUnknown {
         /// The path of the record in the store.
@@ -174,7 +186,8 @@ pub enum RestoreRefusal {
         snapshot: String,
     },
     /// No old data show under which user etcd runs.
-    #[error("{} has no old data whose owner shows which user runs etcd; give etcd's user id and group id as the owner, even if etcd runs as root", data_dir.display())]
+    #[error("{} has no old data whose owner shows which user runs etcd; give etcd's user id and group id as the \
+        owner of the restored files, even if etcd runs as root", data_dir.display())]
     #[non_exhaustive]
     UnknownOwner {
         /// The data directory.

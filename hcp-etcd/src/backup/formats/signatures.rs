@@ -55,7 +55,8 @@ impl Signatures {
         if !self.are_required() || self.trusts_itself() {
             return Ok(());
         }
-        let remedy = "give the store the signing key of one of its trusted keys";
+        let remedy = "configure a signing key (minisign private key) whose public key is among the trusted keys of \
+            this backup store";
         Err(BackupError::Config(format!("{NO_SIGNING_KEY}; {remedy}")))
     }
 

@@ -139,11 +139,12 @@ impl fmt::Display for Divergence {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Loss => {
-                "those writes have another history than the chosen data, as after a loss of data"
+                "those writes belong to a history that has diverged from the data chosen for the \
+                 restore, for example because etcd lost data and then accepted new writes"
             }
             Self::MassDeletion => "those writes are from after a mass deletion",
             Self::Restore => "those writes are from after another restore",
-            Self::Unproved => "those writes are not proved to have the history of the chosen data",
+            Self::Unproved => "it is not proved that those writes were made on top of the data chosen for the restore",
         })
     }
 }
@@ -161,7 +162,10 @@ impl fmt::Display for DataWarning {
             ),
             Self::LeftByRestore { began, revision } => write!(
                 f,
-                "the restore at {began:.0} has left out good data up to revision {revision}; if that was a mistake, start a new restore of the restore point `last-good` with the option `anew`"
+                "the restore at {began:.0} has left out good data up to revision {revision}, which \
+                 the backup store still has; if that was a mistake, start a new restore (option \
+                 `anew`) from the restore point `last-good` (the newest data from before a data \
+                 loss or mass deletion)"
             ),
             Self::RestoredDataGone { began } => write!(
                 f,
@@ -169,11 +173,15 @@ impl fmt::Display for DataWarning {
             ),
             Self::LastGoodNotStored { revision } => write!(
                 f,
-                "etcd had good data up to revision {revision}, but no continuous backup in the store reaches that revision"
+                "etcd had good data up to revision {revision} before the data loss or mass deletion, \
+                 but no continuous backup in the store reaches that revision, so the last of those \
+                 writes are not restored"
             ),
             Self::Unproved { backup } => write!(
                 f,
-                "the chosen data may lack writes from backup {}, because a common history is not proved; if etcd has lost data since, choose that backup",
+                "the chosen data may lack writes from backup {}, because it is not proved that they \
+                 continue the history of that backup; if etcd has lost data since that backup, \
+                 restore that backup instead",
                 backup.escape_debug()
             ),
             Self::OtherData { holder, revision, cause } => write!(
@@ -183,14 +191,19 @@ impl fmt::Display for DataWarning {
             ),
             Self::LivingCopy { backup, time } => write!(
                 f,
-                "a copy of this etcd is backed up under the same name, last at {time:.0}; the chosen data are those of the original etcd, beside which the copy was restored; if the copy is the production by now, choose the backup {}",
+                "a copy of this etcd is backed up under the same name, last at {time:.0} (a copy is \
+                 a second cluster that was restored beside the original); the chosen data are those \
+                 of the original etcd; if the copy is now the production cluster, choose the backup \
+                 {}",
                 backup.escape_debug()
             ),
             Self::OfCopy => {
                 f.write_str("the chosen backup is of a copy (a restored etcd that runs beside the original), and not of the original etcd")
             }
             Self::BeforeDeletion { backup, time } => {
-                f.write_str("the chosen data are from before a mass deletion, and lack all writes between that deletion and the later loss; if the deletion was intended, choose ")?;
+                f.write_str("the chosen data are from before a mass deletion, and lack all writes between that \
+                    deletion and the later loss of etcd's data; if the deletion was intended, \
+                    choose ")?;
                 match time {
                     Some(time) => write!(f, "the moment {time} instead"),
                     None => write!(f, "the backup {} instead", backup.escape_debug()),
@@ -203,12 +216,16 @@ impl fmt::Display for DataWarning {
             ),
             Self::AddressElsewhere { peer_url, own_member: Some(member) } => write!(
                 f,
-                "this is the host of {}, and this host lacks the address of {peer_url}; so this member does not count as restored; run this command on the right host",
+                "this is the host of {}, and this host lacks the address of {peer_url}, the peer URL \
+                 of the member to restore; so that member does not count as restored; run this \
+                 command on the host that has that address",
                 member.escape_debug()
             ),
             Self::AddressElsewhere { peer_url, .. } => write!(
                 f,
-                "this host lacks the address of {peer_url}, so the members may never find each other; if the addresses are new, list all members with their new peer URLs"
+                "this host lacks the address of {peer_url}, the peer URL of the member to restore, \
+                 so the members may never find each other; if the addresses are new, list all \
+                 members with their new peer URLs"
             ),
             Self::PeerUrlsDropped { peer_urls } => write!(
                 f,
@@ -222,7 +239,9 @@ impl fmt::Display for DataWarning {
             ),
             Self::OtherCluster { peer_urls } => write!(
                 f,
-                "this backup is from a DIFFERENT etcd cluster, with the members {}; unless you are moving that etcd here, check the name of the backups, or restore a copy",
+                "this backup is from a DIFFERENT etcd cluster, with the members {}; unless you are \
+                 moving that etcd here, check that you gave the right cluster name in the backup \
+                 store, or restore the backup as a copy (a separate second cluster)",
                 peer_urls.join(", ").escape_debug()
             ),
             Self::NotCompared { holder, problem } => write!(

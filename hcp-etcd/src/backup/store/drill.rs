@@ -105,7 +105,8 @@ impl BackupStore {
             server.try_out(scratch.path(), &alarms).await.map_err(failed)?;
         if keys != backup.keys || revision < backup.revision {
             let problem = format!(
-                "the restored test etcd has {keys} keys at revision {revision}, the backup has {} at {}; take a new backup",
+                "the restored test etcd has {keys} keys at revision {revision}, but the backup has \
+                 {} keys at revision {}; take a new backup",
                 backup.keys, backup.revision
             );
             return Err(failed(problem));
@@ -126,7 +127,9 @@ impl BackupStore {
     #[cfg(feature = "metrics")]
     pub(in crate::backup) async fn check_drills(&self) -> Result<(), String> {
         if self.codec.for_snapshots().is_encrypted() && !self.codec.has_identities() {
-            return Err("the backups are encrypted; give the store the private key".to_owned());
+            return Err("the backups are encrypted; configure the private key (age identity) \
+                for this backup store"
+                .to_owned());
         }
         let program = self.programs.join("etcd");
         let starting = spawn_blocking(move || {

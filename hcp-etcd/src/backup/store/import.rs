@@ -151,7 +151,8 @@ impl BackupStore {
             Continuity::No => "do NOT continue",
             Continuity::Unknown => "are not proved to continue",
         };
-        warn!(target: "hcp_etcd::unchecked", "the imported data have a higher revision, but {relation} the backup {}; they may lack its keys", good.id().escape_debug());
+        warn!(target: "hcp_etcd::unchecked", "the imported data have a higher revision, but {relation} the backup {}; \
+            the imported data may lack keys that this backup has", good.id().escape_debug());
         Ok(())
     }
 

@@ -32,7 +32,9 @@ impl BackupStore {
             let _ = self.delete_files(backup).await;
             let keys = backup.encryption_keys.len();
             let reason = format!(
-                "the backup's manifest would be too large to read; look at the names of its {keys} encryption keys"
+                "the backup's manifest would be too large to read; it lists the names of the {keys} \
+                 encryption keys that values in etcd use; check why there are so many, or why their \
+                 names are so long"
             );
             return Err(BackupError::Untrusted { cluster: backup.cluster.clone(), reason });
         }
@@ -69,7 +71,9 @@ impl BackupStore {
         if self.small(&path).await?.is_some_and(|(stored, _)| stored == signature) {
             return Ok(());
         }
-        let problem = "differs from what the store has accepted in the upload".to_owned();
+        let problem = "was uploaded, but the backup store returns different content or none \
+            when it is read back"
+            .to_owned();
         Err(BackupError::Damaged { object: path.to_string(), problem })
     }
 

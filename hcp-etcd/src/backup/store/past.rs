@@ -78,7 +78,9 @@ impl BackupStore {
             }
             // A recorder may have merged the file since the listing.
             Err(error) => {
-                warn!(%error, "the new backup is compared with the last backup, but not with the last recorded writes");
+                warn!(%error, "the newest file of the continuous backup cannot be read, so the check for lost data \
+                    compares the new backup only with the last backup, and not with the last \
+                    recorded writes");
             }
         }
     }
@@ -118,7 +120,9 @@ pub(super) async fn place(
         warn!(
             cluster,
             backup = new.id(),
-            "this etcd is a copy (restored beside the original), so no restore chooses its backups by default; back it up under another name, or accept its branch (`hcpctl backup accept`) if it is now the production cluster"
+            "this etcd is a copy (restored beside the original), so no restore chooses its backups \
+             by default; back it up under another name, or, if the copy is now the production \
+             cluster, declare that with `hcpctl backup accept`"
         );
     } else if let Some(loss) = new.open_loss() {
         warn!(cluster, "{loss}");
@@ -128,7 +132,9 @@ pub(super) async fn place(
     if let Some(run) = past.expected_restore(new).filter(|run| new.revision < run.revision())
         && !new.is_of_copy()
     {
-        warn!(target: "hcp_etcd::unchecked", "{cluster} was restored at {:.0}, but etcd does not serve the restored data; compare the data directory of the restore with that of etcd", run.began);
+        warn!(target: "hcp_etcd::unchecked", "{cluster} was restored at {:.0}, but etcd does not serve the restored \
+            data (its revision is lower than the restored revision); check that etcd's --data-dir \
+            is the directory that the restore wrote to", run.began);
     }
 }
 

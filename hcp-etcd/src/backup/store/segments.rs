@@ -174,7 +174,8 @@ impl BackupStore {
     ) -> Result<BackupCatalog, BackupError> {
         match self.chains(cluster).await {
             Err(error) if error.is_forbidden() => {
-                warn!(target: "hcp_etcd::unchecked", cluster, %error, "not checked for recorded changes (continuous backup), because access to those files in the backup store is denied");
+                warn!(target: "hcp_etcd::unchecked", cluster, %error, "not checked whether the continuous backup has \
+                    recorded changes, because access to those files in the backup store is denied");
                 Ok(BackupCatalog::default())
             }
             listed => listed,

@@ -68,7 +68,11 @@ pub(in crate::backup) fn source<'a>(
     let listed = diagnosis.membership.as_ref().map_or(usize::MAX, |list| list.members.len());
     if disagree && listed < observation.members.len() {
         return Err(format!(
-            "members are gone from the etcd member list, so their data cannot be compared; if you have removed them on purpose, or have used --force-new-cluster, accept the present state (`hcpctl backup accept <CLUSTER>` for a protector, the process that takes the backups); otherwise repair them first\n{diagnosis}"
+            "members are gone from the etcd member list, so their data cannot be compared; if you \
+             have removed them on purpose, or have used --force-new-cluster, accept the present \
+             state (if a long-running process takes the backups, run `hcpctl backup accept \
+             <CLUSTER>`); otherwise repair those members first\n\
+             {diagnosis}"
         ));
     } else if disagree {
         return Err(format!(

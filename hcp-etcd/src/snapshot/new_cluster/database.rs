@@ -122,7 +122,8 @@ impl NewCluster {
         if found.revisions_hash != crc32c_append(snapshot.revisions_hash, &self.raised_row()) {
             Err(self.unproved(DIFFERENT))
         } else if found.revision != self.revision || compacted != self.revision {
-            Err(self.unproved("do not have the raised revision that a restore must give them"))
+            Err(self.unproved("do not have the expected revision (a restore must bump the revision, and mark it as \
+                compacted)"))
         } else if found.members.len() != self.members.len() || !self.members.iter().all(is_listed) {
             Err(self.unproved("belong to other members"))
         } else {

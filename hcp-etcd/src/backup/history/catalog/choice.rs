@@ -145,7 +145,7 @@ impl BackupCatalog {
         };
         if let Some(span) = self.recorded_ranges().into_iter().map(|it| it.span).find(is_earlier) {
             let problem = format!(
-                "{moment} is not recorded; the recovery window before that moment is {span}"
+                "{moment} is not recorded; the last recovery window before that moment was {span}"
             );
             return not_recorded(problem, Some(span.last_revision));
         }

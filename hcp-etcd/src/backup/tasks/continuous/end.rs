@@ -41,7 +41,8 @@ impl fmt::Display for Gap {
             }
             Self::OtherId => "the cluster has another id",
             Self::Unproved => {
-                "no hash confirms that etcd still has the writes in the newest backup"
+                "it could not be verified by a hash (HashKV) that etcd still has the writes in the \
+                 newest backup"
             }
             Self::ClockStep => "the system clock has jumped",
         })

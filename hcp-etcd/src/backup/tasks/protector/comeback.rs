@@ -66,7 +66,8 @@ impl Protector {
                 {
                     allowance.spend(self.period * PERIODS, Instant::now());
                     if let Err(error) = Box::pin(self.back_up(client)).await {
-                        warn!(cluster = self.cluster, %error, "a backup has failed, so it was not checked whether etcd has its lost data again");
+                        warn!(cluster = self.cluster, %error, "a backup has failed, so it could not be checked \
+                            whether etcd's lost data have come back");
                     }
                 }
                 _ => {}

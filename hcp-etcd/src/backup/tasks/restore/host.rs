@@ -352,7 +352,9 @@ impl fmt::Display for HostRestore {
             {
                 writeln!(
                     f,
-                    "warning: {} is a learner in these data, and becomes a voter; to leave a member out, list the other members with their peer URLs",
+                    "warning: {} is a learner in the backup, and becomes a voter in the restored \
+                     cluster; to leave a member out, list only the members to keep, with their peer \
+                     URLs",
                     learner.name
                 )?;
             }

@@ -46,12 +46,14 @@ impl fmt::Display for HostRestored {
         let missing = self.missing.iter().map(MemberName::as_str).collect::<Vec<_>>().join(", ");
         match &self.unshared {
             _ if self.is_serving => f.write_str(
-                "\nNothing was restored now: etcd runs, and has all writes since that restore. To restore again, stop etcd on all hosts first.",
+                "\nNothing was restored now: etcd already runs on the data of that earlier restore, \
+                 and has all writes since then. To restore again, stop etcd on all hosts first.",
             ),
             _ if missing.is_empty() => self.describe_end(f),
             None => write!(
                 f,
-                "\nNot restored yet: {missing}. Do not start etcd until a host says that all members are restored."
+                "\nNot restored yet: {missing}. Do not start etcd until the restore command on one \
+                 of the hosts reports that all members are restored."
             ),
             Some(why) => write!(
                 f,
@@ -85,8 +87,10 @@ impl HostRestored {
         write!(
             f,
             "\nAll members are restored. Start etcd on all hosts.\n\
-             Then take a backup: etcd serves the restored data only if that backup has at least revision {}.\n\
-             If the addresses are new, give them to the clients, also to the process that takes backups.",
+             Then take a backup, and check that it has at least revision {}; a lower revision means \
+             that etcd is not using the restored data.\n\
+             If the addresses are new, give them to the clients, also to the process that takes \
+             backups.",
             self.revision
         )
     }
