@@ -194,7 +194,7 @@ impl fmt::Display for Evidence {
             Self::PeerUrlDiffers { listed } => {
                 write!(
                     f,
-                    "the member list has the peer URL {listed} for it, which is not the declared one"
+                    "the member list has the peer URL {listed} for it, which differs from its configured peer URL"
                 )
             }
             Self::DataDirectoryGone => f.write_str("its data directory is gone"),
@@ -205,8 +205,8 @@ impl fmt::Display for Evidence {
             Self::RevisionDiffers { revision, applied, other, other_revision, other_applied } => {
                 write!(
                     f,
-                    "revision {revision} at applied index {applied}, \
-                     {other} has {other_revision} at {other_applied}"
+                    "revision {revision} at applied index {applied}, {other} has revision \
+                     {other_revision} at applied index {other_applied}"
                 )
             }
             Self::Alarmed { kind } => write!(f, "alarm {kind}"),
@@ -214,7 +214,10 @@ impl fmt::Display for Evidence {
             Self::NeverStarted { id } => write!(f, "listed as {id}, never started"),
             Self::IsLearner { id } => write!(f, "listed as {id}, a learner"),
             Self::NotDeclared { id, peer_url } => {
-                write!(f, "member {id} at {peer_url} is not in the topology")
+                write!(
+                    f,
+                    "member {id} at {peer_url} is not in the topology (the members that this program was given)"
+                )
             }
             Self::AnsweredByAnother { name } => {
                 write!(
@@ -226,10 +229,10 @@ impl fmt::Display for Evidence {
                 write!(f, "belongs to cluster {id}, not {expected}")
             }
             Self::ForeignCluster { id, expected: None } => {
-                write!(f, "belongs to cluster {id}; the members agree on none")
+                write!(f, "belongs to cluster {id}; the members do not agree on one cluster id")
             }
             Self::SameMemberId { id, other } => {
-                write!(f, "claims the member id {id} as {other} does")
+                write!(f, "reports the same member id {id} as {other}")
             }
             Self::NotInEachOthersList { other, listed } => {
                 write!(

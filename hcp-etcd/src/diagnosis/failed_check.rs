@@ -51,9 +51,10 @@ impl fmt::Display for FailedCheck {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: ", self.words())?;
         match self {
-            Self::Comparison => {
-                f.write_str("its hash covers other revisions, as during a compaction; try again")
-            }
+            Self::Comparison => f.write_str(
+                "its hash covers other revisions than the hashes of the other members, which \
+                    happens during a compaction; try again",
+            ),
             Self::Hash(error)
             | Self::Status(error)
             | Self::MemberList(error)

@@ -194,7 +194,7 @@ impl fmt::Display for LostHistory {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::OtherCluster { was, is } => {
-                write!(f, "cluster {is} answers, and cluster {was} did before")
+                write!(f, "the etcd cluster id has changed from {was} to {is}")
             }
             Self::WentBack { was, is } if is.revision < was.revision => {
                 write!(f, "the cluster fell from revision {} to {}", was.revision, is.revision)
@@ -204,17 +204,18 @@ impl fmt::Display for LostHistory {
             }
             Self::WentBack { .. } => f.write_str("the cluster was bootstrapped again"),
             Self::MembersGone { was, is } => {
-                write!(f, "the member list has {is} of the {was} members that belong to it")
+                write!(f, "the member list has only {is} of the {was} expected members")
             }
             Self::OtherData { members } => {
-                write!(f, "members that serve other data than before: {members}")
+                write!(f, "members that now run with another data directory or volume than before: {members}")
             }
             Self::Overwritten => f.write_str(
                 "the members' databases differed, and members may have copied the corrupt database since",
             ),
             Self::Incomplete { member, revision, cluster } => write!(
                 f,
-                "stopped member {member} holds revision {revision}, and the cluster ends at {cluster}"
+                "stopped member {member} holds revision {revision}, but the running cluster is only at \
+                 revision {cluster}"
             ),
         }
     }

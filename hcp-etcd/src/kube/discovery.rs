@@ -77,7 +77,9 @@ pub enum KubeError {
         source: Box<kube::Error>,
     },
     /// An object is not as `HyperShift` writes it.
-    #[error("{object} {problem}; this version of HyperShift may be newer than this crate")]
+    #[error(
+        "{object} {problem}; this version of HyperShift may be newer than this program supports"
+    )]
     Unexpected {
         /// The object.
         object: String,
@@ -126,7 +128,8 @@ pub enum KubeError {
     },
     /// There are no certificates, and the `StatefulSet` does not declare plain HTTP.
     #[error(
-        "{object} does not declare plain HTTP for all its clients; give a TLS client certificate for etcd"
+        "{object} does not declare plain HTTP for all its clients, so etcd may require TLS; give a TLS \
+         client certificate for etcd"
     )]
     #[non_exhaustive]
     NeedsCertificates {

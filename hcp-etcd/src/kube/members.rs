@@ -131,7 +131,8 @@ impl PodMembers {
                 .is_some_and(|pod| is_ready(&pod))
             {
                 let problem = format!(
-                    "the member's pod would not be created again before {other} is ready; repair {other} first"
+                    "the StatefulSet would not create the member's pod again until the pod {other} is \
+                     ready; repair {other} first"
                 );
                 return Err(ControlError::stale(action, member.clone(), problem));
             }

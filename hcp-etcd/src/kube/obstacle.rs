@@ -79,14 +79,14 @@ impl fmt::Display for RepairObstacle {
             ),
             // Without the flag, the healthy members would not find their logs.
             Self::Setting { name } if name == "--wal-dir" => f.write_str(
-                "with --wal-dir, a new pod may get an old write-ahead log; replace the member by \
-                 hand, and empty both of its directories",
+                "with --wal-dir, a new pod may get an old write-ahead log; replace the member by hand, \
+                 and empty both its --data-dir and its --wal-dir",
             ),
             Self::Setting { name } => write!(
                 f,
-                "with {name}, a new pod may get an old write-ahead log, or other peers than the \
-                 member list has; remove that setting, and write the members and other settings \
-                 into the template"
+                "with {name}, a new pod may get an old write-ahead log, or peers that differ from etcd's \
+                 member list; remove that setting, and write --initial-cluster and the other etcd \
+                 settings directly into the pod template"
             ),
             Self::NoClaim => f.write_str(
                 "the member's old data cannot be kept on a persistent volume during a repair; \
@@ -100,12 +100,14 @@ impl fmt::Display for RepairObstacle {
             ),
             Self::InitContainer { name } => write!(
                 f,
-                "the init container {name} may write data into a new volume; do not mount the claim there"
+                "the init container {name} may write data into a new volume; do not mount etcd's volume \
+                 claim in that init container"
             ),
             Self::Operator { kind } => write!(
                 f,
-                "the operator of {kind} owns this StatefulSet, and two repairs would undo each \
-                 other; name the hosted cluster, or see the other layouts in {OTHER_LAYOUTS}"
+                "the operator of {kind} owns this StatefulSet, and its repair and this repair could undo \
+                 each other; for the etcd of a hosted cluster, name the hosted cluster instead of the \
+                 StatefulSet; otherwise see the other layouts in {OTHER_LAYOUTS}"
             ),
             Self::OrderedPods => write!(
                 f,
@@ -113,7 +115,9 @@ impl fmt::Display for RepairObstacle {
                  with podManagementPolicy Parallel"
             ),
             Self::Partition => f.write_str(
-                "a new pod may get an older template; finish the rolling update, with partition 0",
+                "a new pod may get an older pod template; set \
+                 spec.updateStrategy.rollingUpdate.partition of the StatefulSet to 0, and let the \
+                 rolling update finish",
             ),
             Self::HiddenUntilReady => f.write_str(
                 "the other members would not find a new pod; set publishNotReadyAddresses in the \
@@ -122,12 +126,13 @@ impl fmt::Display for RepairObstacle {
             Self::OtherMembers => f.write_str(
                 "--initial-cluster does not name exactly the StatefulSet's pods; correct that flag, or the number of replicas",
             ),
-            Self::NoNode => f.write_str("no ready node would take the new pod, so the member stays as it is; add or uncordon a node that its selectors, tolerations and anti-affinity allow"),
+            Self::NoNode => f.write_str("no ready node would take the new pod, so the member stays as it \
+                is; add or uncordon a node that the pod's selectors, tolerations and anti-affinity allow"),
 Self::NoVolume => f.write_str("the new volume claim would get no volume, so the member stays as it is; create an empty PersistentVolume of its storage class, on a node that can take the pod"),
 Self::Permission { verb, resource } => write!(
                 f,
-                "the repair could not start the new member; allow `{verb}` for {resource} in this \
-                 namespace"
+                "the repair lacks an RBAC permission that it needs to start the new member; allow \
+                 `{verb}` for {resource} in this namespace"
             ),
         }
     }

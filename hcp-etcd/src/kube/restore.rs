@@ -382,7 +382,10 @@ impl fmt::Display for SetRestore {
         writeln!(f, "data: {}", self.source.backup)?;
         self.risks.iter().try_for_each(|risk| writeln!(f, "warning: {risk}"))?;
         if self.journal.phase == RestorePhase::Start {
-            return f.write_str("warning: the members have already received these data, so this run LOADS NO DATA; it only starts and checks the members");
+            return f.write_str(
+                "warning: the members have already received these data, so this restore \
+                LOADS NO DATA; it only starts and checks the members",
+            );
         }
         self.findings.fmt(f)?;
         for member in &self.silent {
@@ -405,7 +408,9 @@ impl fmt::Display for SetRestore {
         }
         write!(
             f,
-            "The helper pods use the image {}. All later writes are lost. The old data stay on each volume.",
+            "The helper pods use the image {}. All writes newer than the restored data are lost. \
+             The old data \
+             stay on each volume.",
             self.helper_image
         )
     }
@@ -419,7 +424,11 @@ impl fmt::Display for SetRestored {
             self.revision
         )?;
         if self.is_repeated {
-            writeln!(f, "this run has loaded no data; to restore again, repeat the command")?;
+            writeln!(
+                f,
+                "this command has only finished an earlier restore, and has loaded no data; to \
+                restore again, repeat the command"
+            )?;
         }
         for member in &self.absent {
             writeln!(

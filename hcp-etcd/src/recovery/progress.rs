@@ -138,7 +138,7 @@ pub enum RecoveryError {
         refusal: Refusal,
     },
     /// The directory for snapshots cannot be used.
-    #[error("snapshot directory {}: give one that this process can write", path.display())]
+    #[error("snapshot directory {}: give a directory that this process can write", path.display())]
     SnapshotDirectory {
         /// The directory.
         path: PathBuf,
@@ -160,7 +160,7 @@ pub enum RecoveryError {
     )]
     TooManyReplacements,
     /// Another replica acts on this cluster.
-    #[error("the program's replica {replica} holds the repair lock until {until}")]
+    #[error("another replica of this program, {replica}, holds the repair lock until {until}")]
     AnotherActs {
         /// The other replica.
         replica: String,

@@ -379,10 +379,10 @@ impl fmt::Display for Reason {
                 whole_seconds(*since)
             ),
             Self::StoresDiffer => f.write_str(
-                "members hold different data, and no majority can be trusted: stop all writers, \
-                 keep every data directory, find out which members have the right data; then stop \
-                 the other members, and accept the cluster as it is if the good members form a \
-                 quorum, or else restore a backup",
+                "members hold different data, and no majority can be trusted: stop all writers, keep \
+                 every data directory, find out which members have the right data; then stop the other \
+                 members. If the good members form a quorum, accept the cluster as it is (its current \
+                 data then counts as correct); otherwise restore a backup",
             ),
             Self::SeveralClusters => f.write_str(
                 "the members form several clusters that all accept writes: stop all writers, keep \
@@ -403,15 +403,16 @@ impl fmt::Display for Reason {
             ),
             Self::HoldsMore { member } => write!(
                 f,
-                "the data of {member} may hold something that the cluster lacks: inspect these \
-                 data. If you do not need them, accept the cluster as it is, or delete the \
-                 member's old data, which a repair has kept, by hand"
+                "the data of {member} may hold writes that the cluster lacks: inspect these data. If you \
+                 do not need them, accept the cluster as it is (its current data then counts as \
+                 correct); or, if a repair has already set these data aside, delete them by hand"
             ),
             Self::NeverSeen { member } => write!(
                 f,
-                "{member} was never seen to serve in this cluster, and its data were not read: \
-                 start it by hand if you know that the data are of this cluster. If not, and if the serving members are the \
-                 right ones, accept the cluster as it is"
+                "{member} was never seen to serve requests in this cluster, and its data were not read: \
+                 start the member by hand if you know that its data belong to this cluster. Otherwise, \
+                 if the running members have the right data, accept the cluster as it is (its current \
+                 data then counts as correct)"
             ),
             Self::ForeignMember { member } => write!(
                 f,
@@ -419,16 +420,16 @@ impl fmt::Display for Reason {
             ),
             Self::UndeclaredMember { member, id: Some(id) } => write!(
                 f,
-                "member {member} is not in the topology (the members that this program was \
-                 given): add the member to the topology. Only if it is a leftover that no longer \
-                 runs, `etcdctl member remove {id}`, which takes a quorum: without one, start \
-                 that member or the failed ones, or restore all members from one snapshot"
+                "member {member} is not in the topology (the members that this program was given): add \
+                 the member to the topology. Only if it is a leftover that no longer runs, run `etcdctl \
+                 member remove {id}`. That command needs a quorum; if there is no quorum, start that \
+                 member or the failed members, or restore all members from one snapshot"
             ),
             Self::UndeclaredMember { member, id: None } => write!(
                 f,
-                "another member answers at the client URL of {member}: correct the topology (the \
-                 members that this program was given), or, if {member} runs on the data of the \
-                 other, stop it at once"
+                "another member answers at the client URL of {member}: correct the topology (the members \
+                 that this program was given), or, if {member} runs on the data of that other member, \
+                 stop {member} at once"
             ),
             Self::FaultIsOurs { member, kind: Some(kind) } => {
                 write!(f, "{member} cannot be asked: {kind}; {}. The member is left alone", kind.remedy())
@@ -449,10 +450,10 @@ impl fmt::Display for Reason {
             }
             Self::SupervisorMistaken { member } => write!(
                 f,
-                "{member} serves, but the supervisor (whatever starts and stops the member) says \
-                 that it does not run, or has no data: make sure that the supervisor looks at the \
-                 right process and directory. If the data were deleted, they are lost when the \
-                 member stops: save a snapshot now"
+                "{member} serves requests, but the supervisor (whatever starts and stops the member) \
+                 says that it does not run, or has no data: make sure that the supervisor looks at the \
+                 right process and directory. If the data were deleted, they are lost when the member \
+                 stops: save a snapshot now"
             ),
             Self::KeepsExiting { member, cause: ExitCause::DiskFull, .. } => write!(
                 f,
@@ -467,7 +468,8 @@ impl fmt::Display for Reason {
             }
             Self::ReplacedTooOften { member, times } => write!(
                 f,
-                "{member} was replaced {times} times within six hours and failed again: find the cause"
+                "{member} was replaced {times} times within six hours and failed again: find the cause \
+                 in its log, on its disk or on its node"
             ),
             Self::AnotherJoins { member } => write!(f, "{member} is joining; repairs add only one member at a time"),
             Self::MakesWay { member, other } => {
@@ -509,14 +511,15 @@ impl fmt::Display for Reason {
             ),
             Self::CutOff { member } => write!(
                 f,
-                "{member} runs with its data but follows no leader: \
-                 check the network between its peer URL and the others"
+                "{member} runs with its data but follows no leader: check the network between its peer \
+                 URL and the other members"
             ),
             Self::ObservationTooOld { at } => {
-                write!(f, "the observation of {} is too old: probe the members again", whole_seconds(*at))
+                write!(f, "the members' status, read at {}, is too old to act on: probe the members \
+                    again", whole_seconds(*at))
             }
             Self::StoresNotCompared => {
-                f.write_str("the members' data were not compared: compare all members")
+                f.write_str("the members' data were not compared: compare the hashes of all members")
             }
             Self::NoFreshSnapshot => {
                 f.write_str("there is no verified snapshot from the last ten minutes: take a snapshot")
@@ -527,8 +530,9 @@ impl fmt::Display for Reason {
             Self::CheckFailed { member, failure } => write!(f, "{member} serves, but {failure}"),
             Self::JoinStalled { member, since } => write!(
                 f,
-                "{member} receives data, but has not advanced since {}: check the speed of its link \
-                 to the leader, and of its disk. A repair promotes it once it has caught up",
+                "{member} receives data, but has not advanced since {}: check the speed of its link to \
+                 the leader, and of its disk. A repair promotes it from learner to voter once it has \
+                 caught up",
                 whole_seconds(*since)
             ),
             Self::NoSuchMember { member } => write!(f, "there is no member {member}"),

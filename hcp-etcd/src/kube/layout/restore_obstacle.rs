@@ -42,7 +42,8 @@ impl RestoreObstacle {
         match self {
             Self::Unread(source) => format!("the {source} of envFrom cannot be read; create the {source}, or allow `get` for it"),
             Self::Script => format!("a script or an unknown image starts etcd, and may change the data; {by_hand}"),
-            Self::Setting(name) => format!("with {name}, etcd may not start from the restored data; {by_hand}"),
+            Self::Setting(name) => format!("with the setting {name}, etcd may not start from the \
+                restored data; {by_hand}"),
             Self::InitContainer(name) => format!("the init container {name} may change the restored data; {by_hand}"),
             Self::Operator(kind) => format!(
                 "the operator of {kind} owns the StatefulSet, and may act during the restore; scale the operator's \

@@ -118,7 +118,8 @@ impl PodMembers {
 fn unless_forbidden<T>(what: &str, read: Result<T, KubeError>) -> Result<Option<T>, KubeError> {
     match read {
         Err(error) if error.is_forbidden() => {
-            warn!(target: "hcp_etcd::unchecked", %error, "not checked whether the new member gets {what}");
+            warn!(target: "hcp_etcd::unchecked", %error, "not checked whether the new member gets \
+                {what}, because a permission is missing");
             Ok(None)
         }
         read => read.map(Some),

@@ -23,8 +23,8 @@ pub struct MissingReference {
 }
 
 impl MissingReference {
-    pub const REMEDY: &str =
-        "create the missing object or key again; the running pods still have the content";
+    pub const REMEDY: &str = "create the missing object or key again; the running pods still have the content in their \
+         mounted files or environment variables";
 }
 
 /// Returns the missing references of a pod's `spec`, and an error for each object that cannot be read.

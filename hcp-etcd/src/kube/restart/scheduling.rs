@@ -58,7 +58,8 @@ impl Unplaced {
             Self::Tainted { .. } => "remove the cause of the taint, or remove the taint",
             Self::NotReady { .. } => "repair the node",
             Self::VolumeLost { .. } => {
-                "bring the node back; or keep the old volume, and give the member a new volume"
+                "bring the node back; or keep the old volume (reclaim policy Retain), and give the \
+                 member a new volume"
             }
             Self::NoNode | Self::Rejected(_) => {
                 "add a node or a volume that fits, or free resources on a node"

@@ -219,7 +219,8 @@ impl fmt::Display for UnfinishedRestore {
         let Self { phase, began, data, .. } = self;
         write!(
             f,
-            "a restore of {} is unfinished since {began:.0}, in the phase \"{phase}\": {}, and no member is repaired",
+            "a restore of {} is unfinished since {began:.0}, in the phase \"{phase}\": {}, and no member \
+             is repaired until the restore is finished or cancelled",
             data.escape_debug(),
             phase.effect()
         )

@@ -96,8 +96,12 @@ impl<'a> Observer<'a> {
         let denials = checked("the admission of new pods", trying, &mut found).await;
         found.extend(denials.into_iter().flatten().map(Obstacle::Denied));
         for reference in references::missing(client, namespace, &pod["spec"]).await {
-            let missing =
-                checked("a Secret or ConfigMap of new pods", async { reference }, &mut found).await;
+            let missing = checked(
+                "whether a Secret or ConfigMap that new pods need exists",
+                async { reference },
+                &mut found,
+            )
+            .await;
             found.extend(missing.map(Obstacle::Missing));
         }
         let quotas = Api::namespaced_with(
@@ -130,7 +134,7 @@ impl<'a> Observer<'a> {
             &ApiResource::erase::<Node>(&()),
         );
         let nodes = checked(
-            "the nodes, for cordons and failures",
+            "whether nodes are cordoned or have failed",
             nodes.list(&ListParams::default()),
             &mut view.unchecked,
         )

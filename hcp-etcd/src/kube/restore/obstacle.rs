@@ -90,7 +90,8 @@ impl Obstacle {
             Self::NodeSilent { node, pod } => (
                 "node-silent",
                 format!("node {node} does not answer, so the pod {pod} cannot be stopped"),
-                "bring the node back; or make sure that the node is switched off, and confirm that it is off",
+                "bring the node back; or make sure that the node is switched off, and confirm that it is \
+                 off with the taint node.kubernetes.io/out-of-service",
             ),
             Self::Unplaced { member, cause, .. } => (
                 "cannot-start-again",
@@ -112,14 +113,15 @@ impl Obstacle {
             Self::ClaimDeleted { claim, is_stopped: false, .. } => (
                 "claim-deleted",
                 format!("claim {claim} is being deleted, so a stop of etcd would destroy its data"),
-                "take a backup if etcd still answers; then keep the old volume, and delete the pod that uses the claim",
+                "take a backup if etcd still answers; then keep the old volume (reclaim policy Retain), \
+                 and delete the pod that uses the claim",
             ),
             Self::ClaimDeleted { member, claim, .. } => (
                 "claim-deleted",
                 format!(
                     "claim {claim} is being deleted, so the restore gives {member} a new volume"
                 ),
-                "if you need the old data, keep the old volume first",
+                "if you need the old data, keep the old volume first, by setting its reclaim policy to Retain",
             ),
             Self::SpareClaims { claims, .. } => (
                 "spare-claims",
@@ -127,7 +129,9 @@ impl Obstacle {
                     "the volume claims {} are not restored, so their members could serve the old data with a quorum if the StatefulSet is scaled up again",
                     claims.join(", ")
                 ),
-                "scale the StatefulSet back to its earlier size first, so that all members are restored; only if the set stays this small, keep those volumes and delete their claims",
+                "scale the StatefulSet back to its earlier size first, so that all members are restored; \
+                 only if the StatefulSet is to stay at its current size, keep those volumes (reclaim \
+                 policy Retain) and delete their claims",
             ),
             Self::SpaceUnchecked => (
                 "not-checked",
@@ -170,7 +174,8 @@ impl Obstacle {
             Self::Overdrawn(Overdraft { quota, resource, used, hard, is_scoped }) => (
                 if *is_scoped { "quota-overdrawn" } else { "quota-exceeded" },
                 format!(
-                    "ResourceQuota {quota} allows {hard} for {resource}, and {used} are in use, so stopped pods may not return"
+                    "ResourceQuota {quota} allows {hard} for {resource}, and {used} are in use, so \
+                     stopped pods may not be created again"
                 ),
                 "raise the quota; until the restore ends, a quota of twice the present use leaves room for the helper pods",
             ),

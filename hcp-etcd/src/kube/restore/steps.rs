@@ -269,7 +269,10 @@ impl Procedure<'_, '_> {
             if diagnosis.is_quorum_proved() && diagnosis.all_stores_agree() {
                 return Ok(Ok((diagnosis, absent)));
             }
-            return Ok(Err(format!("the members are not proved to agree\n{diagnosis}")));
+            return Ok(Err(format!(
+                "it is not yet confirmed that the members have a quorum and the same \
+                data\n{diagnosis}"
+            )));
         }
         details.extend(late.iter().map(|member| why_late(view, member)));
         details.dedup();

@@ -26,7 +26,7 @@ pub(super) async fn check(etcd: &HostedEtcd) -> Result<StatefulSet, SetRestoreEr
         |reasons| Err(RestoreRefusal::Unsuitable { object: object.clone(), reasons }.into());
     let Some((set, service)) = etcd.members().set_and_service().await? else {
         return refuse(vec![
-            "the StatefulSet belongs to a hosted cluster; use the restore of hosted clusters"
+            "the StatefulSet belongs to a hosted cluster; restore the hosted cluster instead of the StatefulSet"
                 .to_owned(),
         ]);
     };
@@ -64,7 +64,8 @@ async fn reasons(
         layout.restore_obstacles(service).iter().map(|it| it.explain(&layout)).collect();
     if places(&layout) != known {
         reasons.push(
-            "a ConfigMap has changed the members or their directories; read the StatefulSet again"
+            "a ConfigMap has changed the members or their directories since the StatefulSet was read; \
+             start again, so that the StatefulSet is read again"
                 .to_owned(),
         );
     }

@@ -69,7 +69,9 @@ pub enum ReplacementError {
         found: PathBuf,
     },
     /// The member keeps its write-ahead log in another directory.
-    #[error("{} has a database, but no write-ahead log; if etcd runs with --wal-dir, name that directory; otherwise rename the folder `member`", data_dir.display())]
+    #[error("{} has a database, but no write-ahead log; if etcd runs with --wal-dir, name that \
+        directory; otherwise rename the folder `member` in the data directory, so that etcd no longer \
+        finds the old database", data_dir.display())]
     #[non_exhaustive]
     LogElsewhere {
         /// The data directory.

@@ -344,8 +344,9 @@ impl fmt::Display for HostReplacement {
         })?;
         write!(
             f,
-            "\nThe other members keep serving. Do not start etcd on this host until its new settings are shown.\n\
-             Until the cluster is healthy, {} has an unencrypted snapshot.",
+            "\nThe other members keep serving. Do not start etcd on this host until its new settings are \
+             shown.\nUntil the cluster is healthy, the directory {} holds an unencrypted snapshot of \
+             etcd.",
             self.workspace.directory.display()
         )
     }

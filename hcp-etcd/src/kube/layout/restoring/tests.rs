@@ -51,7 +51,7 @@ fn any_other_set_is_refused_with_one_reason() {
         (PLAIN, "envFrom: []", "envFrom: [{secretRef: {name: more}}]", "Secret more"),
         (BITNAMI, "\"no\"", "\"YES\"", "would erase"),
         (BITNAMI, "value: \"no\"", from_secret, "would erase"),
-        (BITNAMI, "replicas: 3", partition, "older template"),
+        (BITNAMI, "replicas: 3", partition, "older pod template"),
         (BITNAMI, "ETCD_DISASTER_RECOVERY", "ETCD_CFG_DATA_DIR", "ETCD_CFG_DATA_DIR"),
         (BITNAMI, "securityContext: {runAsUser: 1001}", "command: [/setup.sh]", "a script"),
         (BITNAMI, "chown", "rm -r /bitnami/etcd/data && chown", "init container"),
