@@ -148,7 +148,10 @@ impl ClusterApi {
         let kept = u32::try_from(spec["replicas"].as_u64().unwrap_or(1)).unwrap_or(u32::MAX);
         if is_ours && kept > 0 {
             return refused(format!(
-                "Cluster API keeps {kept} machines for {name}; if the controller has created machines, set spec.replicas of the NodePool to 0 and scale with the annotation {REPLICAS}; otherwise remove this annotation"
+                "Cluster API keeps {kept} machines for {name}, although the NodePool has the annotation \
+                 {REPLICAS}, with which this controller creates the machines; if this controller has \
+                 created machines, set spec.replicas of the NodePool to 0 and scale with the annotation \
+                 {REPLICAS}; otherwise remove this annotation"
             ));
         } else if !is_ours && !capi::is_on_delete(&object) {
             if !has_strategy {
@@ -180,7 +183,9 @@ impl ClusterApi {
         {
             // Machines without a node are deleted without a drain.
             return Err(ControllerError::Refused(format!(
-                "the hosted cluster has no node of any machine in {}; connect the controller to the cluster of these machines, or delete the machines if their nodes are gone",
+                "the hosted cluster has no node of any machine in {}; connect the controller to the \
+                 hosted cluster that these machines have joined, or delete the machines if their nodes \
+                 are gone",
                 self.namespace
             )));
         }
@@ -388,7 +393,8 @@ impl ClusterApi {
             if let Some(failed) = capi::creation_failure(&set).filter(|_| is_ours) {
                 let (name, why) = (set.name_any(), failed.redacted_message());
                 return Err(ControllerError::Refused(format!(
-                    "MachineSet {name} cannot create a machine: {why}; remove the cause"
+                    "MachineSet {name} cannot create a machine: {why}; correct this error, which the \
+                     MachineSet's conditions report"
                 )));
             }
         }
@@ -540,7 +546,8 @@ fn refuse_other_owner(
     }
     // Such a machine is about to go, so no other one may be surplus because of it.
     Err(ControllerError::Refused(format!(
-        "Cluster API has not removed machine {} of its MachineSet yet; check that Cluster API runs",
+        "Cluster API has not yet deleted machine {}, which one of its MachineSets still owns; check that \
+         Cluster API runs",
         machine.name_any()
     )))
 }
@@ -549,7 +556,8 @@ fn refuse_hook(machine: &DynamicObject) -> Result<(), ControllerError> {
     let hook = machine.annotations().keys().find(|name| name.starts_with(PRE_DRAIN));
     let Some(hook) = hook else { return Ok(()) };
     Err(ControllerError::Refused(format!(
-        "Machine {} has the hook {hook}, which only Cluster API's own rollout can honour; remove the hook, or give the pool back to HyperShift",
+        "Machine {} has the hook {hook} (a pre-drain annotation), which only Cluster API's own rollout \
+         can honour; remove that annotation, or give the pool back to HyperShift",
         machine.name_any()
     )))
 }

@@ -323,7 +323,8 @@ impl Controller {
         };
         if pool.spec.cluster_name != self.cluster {
             return Err(ControllerError::Refused(format!(
-                "NodePool {} belongs to HostedCluster {}, and this controller to {}; give each hosted cluster a controller of its own",
+                "NodePool {} belongs to HostedCluster {}, but this controller manages HostedCluster {}; \
+                 give each hosted cluster a controller of its own",
                 pool.name_any(),
                 pool.spec.cluster_name,
                 self.cluster
@@ -404,7 +405,8 @@ impl Controller {
         let strategy = Strategy::of(pool).map_err(|error| refused(&error))?;
         if machines.kept.is_some() && !strategy.update.only_deletes() {
             return Err(refused(
-                &"Cluster API keeps the machines of this pool, so a rollout can only delete them; use a rolling update with maxSurge 0",
+                &"Cluster API, not this controller, creates the machines of this pool, so a rollout can \
+                    only delete them; use a rolling update with maxSurge 0",
             ));
         }
         let is_ours =
@@ -565,7 +567,8 @@ impl Controller {
                         let among = if possible.len() > 1 { "one of " } else { "" };
                         let possible = rollout::few(&possible);
                         return Err(ControllerError::Refused(format!(
-                            "no record says on which node machine {name} runs, and it may be {among}{possible}; set `status.nodeRef` of the machine, or delete the Node if its instance is gone"
+                            "the node of machine {name} is unknown, and may be {among}{possible}; set \
+                             `status.nodeRef` of the machine, or delete the Node if its instance is gone"
                         )));
                     }
                     // The machine has not joined the cluster, so it has no pods.

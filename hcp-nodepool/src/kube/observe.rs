@@ -163,7 +163,8 @@ async fn nodes(hosted: &Client, names: &BTreeSet<&str>) -> Result<Vec<Node>, Con
     let nodes = tenant::nodes(&Api::all(hosted.clone()), &ListParams::default(), is_ours).await?;
     if nodes.is_empty() {
         return Err(ControllerError::Refused(
-            "the hosted cluster has no node of these machines; check its kubeconfig".to_owned(),
+            "the hosted cluster has no node of the pool's machines; check that the kubeconfig is for \
+             this hosted cluster".to_owned(),
         ));
     }
     Ok(nodes)
@@ -181,8 +182,10 @@ async fn pods(
         bytes += serde_json::to_vec(&more).map_or(0, |json| json.len());
         pods.extend(more);
         if bytes > POD_BYTES {
-            let problem =
-                format!("the pods of the cordoned nodes have more than {} MiB", POD_BYTES >> 20);
+            let problem = format!(
+                "the Pod objects of the cordoned nodes exceed the read limit of {} MiB",
+                POD_BYTES >> 20
+            );
             return Err(ControllerError::Refused(problem));
         }
     }

@@ -293,26 +293,41 @@ impl Rule for RolloutRule {
             Self::OldMachine { .. } => "delete the machine to get a new machine with the current settings",
             Self::NotAccepted { .. } => "if this lasts, correct the NodePool, or read the log of the HyperShift operator",
             Self::NoProgress { .. } => "check that Cluster API runs; if new machines fail one after the other, roll the NodePool back to the earlier release and configuration",
-            Self::DrainLimit { .. } => "wait, or raise the limits on concurrent drains; the drain of a paused pool counts until you uncordon its node",
-            Self::WaitsFor { state: FOR_A_PERSON, .. } => "delete its machine when the node may be replaced, or set `update: {rolling: {maxSurge: 0, maxUnavailable: 1}}` in the annotation hcp-nodepool/strategy",
-            Self::NoDaemon { .. } => "choose the update `rolling`, or run a daemon that reports in the node's annotation machineconfiguration.openshift.io/state; HyperShift starts none for this pool",
-            Self::AutoscalerMayDrain => "set spec.autoScaling.min to spec.autoScaling.max until the rollout has finished",
+            Self::DrainLimit { .. } => "wait, or raise the limits on concurrent drains; a drain in a \
+                paused pool counts towards the limits until you uncordon the node",
+            Self::WaitsFor { state: FOR_A_PERSON, .. } => "delete the node's Machine when you want the \
+                node replaced, or set `update: {rolling: {maxSurge: 0, maxUnavailable: 1}}` in the \
+                annotation hcp-nodepool/strategy",
+            Self::NoDaemon { .. } => "choose the update strategy `rolling`, or run a daemon that updates \
+                the node and sets its annotation machineconfiguration.openshift.io/state; HyperShift \
+                starts no such daemon for this pool",
+            Self::AutoscalerMayDrain => "set the NodePool's spec.autoScaling.min to the value of \
+                spec.autoScaling.max until the rollout has finished",
             Self::WaitsFor { .. } => "look at the node's Machine if this takes long",
-            Self::ControlPlane { .. } => "if this lasts, bring that node back into service",
+            Self::ControlPlane { .. } => "if this lasts, bring the awaited control-plane node back into \
+                service (ready, healthy and uncordoned)",
             Self::PodsProtected { .. } => "save the data of these pods, and delete the pods",
             Self::PodsStay { .. } => "expect downtime of these pods if the node reboots",
             Self::VolumesAttached { .. } => "if the pods of these volumes do not start elsewhere, check the storage driver",
-            Self::UpdateRepeated { .. } => "if the first update is still running, raise `with_lost_update_timeout`",
+            Self::UpdateRepeated { .. } => "if the node is still working on the first update request, \
+                raise the timeout with `with_lost_update_timeout`",
             Self::OtherReplica => "wait; the lock of a killed replica of this program expires after 30 seconds",
             Self::WorkloadDegraded { .. } => "if this lasts, repair these pods; do not loosen the PodDisruptionBudget, which protects the remaining pods",
-            Self::DrainHopeless { .. } => "add a node for these pods; if an autoscaler would add the node, use `without(Precaution::RefuseHopeless)`; or accept their downtime, and leave them on the node with `with_spared_pods`",
+            Self::DrainHopeless { .. } => "add a node for these pods; if an autoscaler would add the \
+                node, use `without(Precaution::RefuseHopeless)`; or accept the downtime of these pods, \
+                and leave them on the node with `with_spared_pods`",
             Self::DrainPostponed { .. } => "remove that cause: repair or move these pods, or correct their PodDisruptionBudget; other nodes are drained first",
             Self::WorkloadDown { is_awaited: true, .. } => "if this lasts, repair the workload, or exempt it with `with_exempt_pods`; no further node is drained until then",
             Self::WorkloadDown { .. } => "check the workload; the rollout does not wait for it, because it has no PodDisruptionBudget",
             Self::WorkloadUnchecked { .. } => "check that the workload was scaled down on purpose; with the permission `get` for Deployments, StatefulSets and ReplicaSets, the rollout reads their replica counts itself",
-            Self::GateClosed { .. } => "remove that cause, and the drain resumes; if the drain itself makes the gate's check fail, use `Gate::only_before_cordon`; if the gate waits for the cordon, use `Gate::only_after_drain`",
-            Self::GateUnanswered { .. } => "check that the server that answers the check (gate) that guards each drain returns after the update; no further node is cordoned until then",
-            Self::LastReadyPod { .. } => "wait; to wait without a timeout, give the workload a PodDisruptionBudget, and to evict at once, use `with_exempt_pods`",
+            Self::GateClosed { .. } => "the gate is a check that guards each drain: fix what it reports, \
+                and the drain resumes; if the drain itself makes the gate's check fail, use \
+                `Gate::only_before_cordon`; if the gate waits for the cordon, use \
+                `Gate::only_after_drain`",
+            Self::GateUnanswered { .. } => "check that the gate's server runs again after the node's \
+                update; no further node is cordoned until then",
+            Self::LastReadyPod { .. } => "wait; to make the drain wait without a timeout, give the \
+                workload a PodDisruptionBudget; to evict the pod at once, use `with_exempt_pods`",
             Self::OtherRollout { .. } => "wait, or abort the other rollout; do not uncordon the node, which may be rebooting",
         }
         .into()
@@ -362,7 +377,8 @@ impl fmt::Display for RolloutRule {
             Self::VolumesAttached { node, volumes, until } => {
                 write!(
                     f,
-                    "{node} still has volumes attached, and waits until {until:.0}: {}",
+                    "{node} still has volumes attached, and its update waits for them to detach, at most \
+                     until {until:.0}: {}",
                     few(volumes)
                 )
             }
@@ -373,7 +389,7 @@ impl fmt::Display for RolloutRule {
                 )
             }
             Self::OtherReplica => {
-                f.write_str("another replica of this program takes this step of the rollout")
+                f.write_str("another replica of this program holds the lock, and performs this step of the rollout")
             }
             Self::WorkloadDegraded { budget, pods } => {
                 write!(f, "PodDisruptionBudget {budget} has fewer ready pods than before")?;
@@ -382,7 +398,8 @@ impl fmt::Display for RolloutRule {
             Self::NoProgress { since } => {
                 write!(
                     f,
-                    "the rollout has made no progress: no further node has come into service or has left since {since:.0}"
+                    "the rollout has made no progress: no further node has come into service or has been \
+                     removed since {since:.0}"
                 )
             }
             Self::NoDaemon { node, count } => {
@@ -390,7 +407,8 @@ impl fmt::Display for RolloutRule {
                 write_rest(f, None, *count)
             }
             Self::AutoscalerMayDrain => f.write_str(
-                "if the autoscaler removes a new node, Cluster API drains an old node at once",
+                "if the autoscaler scales the pool down during the rollout, Cluster API drains an old \
+                 node at once, even if the autoscaler has chosen a new node",
             ),
             Self::Paused { by } => write!(f, "paused by {by}"),
             Self::WindowClosed { opens } => {

@@ -194,7 +194,8 @@ impl Strategy {
         }
         if strategy.deadline.is_zero() || strategy.repair_after.is_some_and(|it| it.is_zero()) {
             return Err(wrong(
-                &"a time of 0s is over before a node can become ready; write a duration such as 30m, or `repairAfter: null` for no repairs",
+                &"a `deadline` or `repairAfter` of 0s expires before a node can become ready; write a \
+                    duration such as 30m, or `repairAfter: null` for no repairs",
             ));
         }
         if [strategy.max_drains, strategy.max_drains_per_zone].contains(&Some(0)) {

@@ -263,7 +263,8 @@ impl Decision {
         };
         let mut outcome = DrainOutcome::of(&DrainStatus::Draining(drain.clone()), Some(drain), now);
         if drain.is_over() {
-            "no pod has to leave, but the drain has not begun".clone_into(&mut outcome.message);
+            "no pod has to be evicted, but the drain has not begun"
+                .clone_into(&mut outcome.message);
         }
         outcome
     }
