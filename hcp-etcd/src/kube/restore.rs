@@ -409,8 +409,7 @@ impl fmt::Display for SetRestore {
         write!(
             f,
             "The helper pods use the image {}. All writes newer than the restored data are lost. \
-             The old data \
-             stay on each volume.",
+             The old data stay on each volume.",
             self.helper_image
         )
     }
