@@ -12,10 +12,10 @@ pub(super) const BY_HAND: See = See("Rescue by hand", ManualPage("RESCUE"));
 pub(super) const STUCK_RECOVERY: See = See("If a recovery cannot end", ManualPage("RECOVER"));
 pub(super) const PLATFORMS: ManualPage = ManualPage("PLATFORMS");
 pub(super) const ANEW: &str = "replace this restore by a new restore, and name the backup to use";
-pub(super) const GIVE_UP: &str =
-    "undo and give up the destination management cluster, which loses all writes there";
-pub(super) const TOUCH_NOTHING: &str = "do not unpause, start or delete anything yet, because \
-    another management cluster may serve the same nodes";
+pub(super) const GIVE_UP: &str = "undo and give up the destination management cluster, which \
+    discards all writes that only the destination has";
+pub(super) const TOUCH_NOTHING: &str = "do not unpause, start or delete anything yet, because a \
+    control plane on another management cluster may be managing the same nodes";
 const GIVE_UP_SOURCE: &str = "continue and give up the source management cluster, which discards writes that only the source has";
 
 /// A reference to a heading of the manual.
@@ -125,7 +125,7 @@ impl fmt::Display for Remedy {
             Self::NoWayBack(forward) => write!(
                 f,
                 "starting the control plane on the source would delete machines or lose track of \
-                 them, so there is no way back; {forward}, or {BY_HAND}"
+                 them, so the move cannot be undone; {forward}, or {BY_HAND}"
             ),
             Self::GiveUpDestination => f.write_str(GIVE_UP),
             Self::GiveUpSource => f.write_str(GIVE_UP_SOURCE),
@@ -142,7 +142,8 @@ impl fmt::Display for Remedy {
             }
             Self::WriteEncryptionBack => f.write_str(
                 "undo the move, and begin again when the new encryption key is in use; if the \
-                 cluster was paused all the time, you can also write the old value back",
+                 cluster was paused all the time, you can also set spec.secretEncryption back to \
+                 its old value",
             ),
             Self::WriteKeyBack => f.write_str(
                 "etcd is encrypted with this key, so find out who needs the new value, then write \
@@ -151,8 +152,8 @@ impl fmt::Display for Remedy {
             ),
             Self::RestoreTrial(backup) => write!(
                 f,
-                "delete the Lease hcp-runbook on the source, restore {backup} there, and only \
-                 then release the cluster: {BY_HAND}"
+                "delete the Lease hcp-runbook on the source, restore {backup} there, and only then \
+                 start and unpause the cluster: {BY_HAND}"
             ),
             Self::RestoreOnDestination => f.write_str(
                 "delete the Lease hcp-runbook on the destination, restore the newest backup \
@@ -161,7 +162,7 @@ impl fmt::Display for Remedy {
             Self::RestoreOnSource => write!(
                 f,
                 "delete the Lease hcp-runbook on the source, scale kube-apiserver up there, \
-                 restore the newest backup, and release the cluster: {BY_HAND}"
+                 restore the newest backup, and then start and unpause the cluster: {BY_HAND}"
             ),
             Self::RestoreAnew => f.write_str(ANEW),
             Self::SaveVolumesAndRestoreAnew => write!(

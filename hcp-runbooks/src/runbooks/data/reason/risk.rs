@@ -18,8 +18,10 @@ reasons! {
 
     MajorityLost { members: String } = "majority-lost" {
         place: "StatefulSet {namespace}/etcd",
-        problem: "no running node can mount the volumes of {members}, so the start of etcd will wait",
-        remedy: "bring a node back, or follow the commands that this step prints; do not delete any claim until then",
+        problem: "no running node can mount the volumes of {members}, so the restore will wait at \
+            the step that starts etcd",
+        remedy: "bring a node back, or follow the commands that the waiting step prints; do not \
+            delete any PersistentVolumeClaim until then",
     }
     StartDenied { side: Side, name: String, answer: String } = "start-denied" {
         place: "{namespace}/{name} on the {side}",
@@ -51,8 +53,9 @@ reasons! {
     }
     AdmissionUnproven { name: String, answer: String } = "admission-unproven" {
         place: "{namespace}/{name}",
-        problem: "the dry run of a pod of {name} has failed, but its controller may get another \
-            answer: {answer}",
+        problem: "a dry-run creation of a pod of {name} has failed, so its pods may not start \
+            again after a stop, although admission may treat the pod's controller differently: \
+            {answer}",
         remedy: "check whether the API server also denies the pod when its controller creates it; \
             or plan as a user who may impersonate the service accounts of kube-system",
     }
@@ -115,13 +118,15 @@ reasons! {
     }
     VolumesForgotten { volumes: String } = "volumes-forgotten" {
         place: "the hosted cluster {cluster}",
-        problem: "disks that are newer than the backup lose their PersistentVolumes: {volumes}",
+        problem: "the restore removes the PersistentVolumes that were created after the backup, \
+            which orphans their disks: {volumes}",
         remedy: "take a backup first, from which you can read these PersistentVolumes later",
     }
     MachinesHeld { nodes: String } = "machines-held" {
         place: "the Machines in {namespace}",
         problem: "the Nodes {nodes} are not known to be ready, so their Machines stay paused",
-        remedy: "restart their kubelets, and run this command; it releases only Machines whose Node is ready",
+        remedy: "restart their kubelets, and run this command; it unpauses only Machines whose \
+            Node is ready",
         commands: [remedy_command("release-machines", cluster)],
     }
     NodesAbsent { nodes: String } = "nodes-absent" {
@@ -144,7 +149,8 @@ reasons! {
     }
     NoWayBack { name: String, cause: Unplaced } = "undo-cannot-start" {
         place: "{namespace}/{name} on the source",
-        problem: "an undo could not start {name} on the source, because {cause}",
+        problem: "if the move had to be undone, {name} could not start again on the source, \
+            because {cause}",
     }
     RoomContested { pods: String } = "room-contested" {
         place: "the nodes of the management cluster",
@@ -153,7 +159,8 @@ reasons! {
     }
     QuotaOverdrawn { quota: String, resource: String } = "quota-overdrawn" {
         place: "ResourceQuota {namespace}/{quota}",
-        problem: "ResourceQuota {quota} is exceeded for {resource}, so stopped pods may not return",
+        problem: "ResourceQuota {quota} is exceeded for {resource}, so the pods that this \
+            operation stops may not be created again",
         remedy: "raise the quota first",
     }
     OwnerMayUnpause { owner: GitOps, objects: String } = "owner-may-unpause" {

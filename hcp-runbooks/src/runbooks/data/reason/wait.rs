@@ -85,7 +85,8 @@ reasons! {
     }
     RoutesMissing = "routes-missing" {
         place: "Namespace {namespace} on the source",
-        problem: "the operators have not created the routes and load balancers again",
+        problem: "the operators on the source have not recreated the cluster's Routes and load \
+            balancers yet",
     }
     AddressesCannotFollow { cause: String } = "addresses-cannot-follow" {
         place: "HostedCluster {cluster} on the destination",
@@ -158,7 +159,8 @@ reasons! {
     }
     StepGivenUp { cause: String } = "step-given-up" {
         place: "StatefulSet {namespace}/etcd",
-        problem: "this step (unpacking the backup in advance) is given up, because {cause}; the pods of etcd will unpack the backup themselves",
+        problem: "unpacking the backup in advance was abandoned, because {cause}; the pods of etcd \
+            will unpack the backup themselves",
     }
     CertificatesMissing = "certificates-missing" {
         place: "the Secrets in {namespace}",
@@ -172,14 +174,16 @@ reasons! {
     DownloadUntrusted { side: Side, pod: String } = "download-untrusted" {
         place: "Pod {namespace}/{pod} on the {side}",
         problem: "{pod} cannot download the backup",
-        remedy: "etcd does not trust the store's TLS certificate, so give the store's certificate authority, and resume the run",
+        remedy: "etcd does not trust the store's TLS certificate, so give the store's certificate \
+            authority, and resume the operation",
         next: [GiveStoreCa],
     }
     DeploymentDown { side: Side, name: String } = "deployment-down" {
         place: "Deployment {namespace}/{name} on the {side}",
         problem: "{name} has no ready pod",
-        remedy: "look at its pods, and at those of kube-apiserver, which it may wait for; if it \
-            stays without replicas, look for a pause (spec.pausedUntil) that somebody else has set",
+        remedy: "look at the pods of {name}, and at the kube-apiserver pods, which they may be \
+            waiting for; if {name} stays at 0 replicas, look for a pause (spec.pausedUntil) that \
+            somebody else has set",
     }
     DeploymentMissing { name: String } = "deployment-missing" {
         place: "Deployment {namespace}/{name} on the destination",
@@ -191,12 +195,13 @@ reasons! {
     // etcd
     MemberSilent { side: Side, member: String, table: String } = "member-silent" {
         place: "Pod {namespace}/{member} on the {side}",
-        problem: "{member} does not answer this program, so the data cannot be compared",
+        problem: "{member} does not answer this program, so the restored data of the etcd members \
+            cannot be compared",
         details: "{table}",
     }
     StoresDiffer { side: Side, table: String } = "stores-differ" {
         place: "StatefulSet {namespace}/etcd on the {side}",
-        problem: "the members do not hold the same restored data",
+        problem: "the etcd members do not hold the same restored data",
         details: "{table}",
     }
     AlarmInBackup { side: Side } = "alarm-in-backup" {
@@ -211,13 +216,13 @@ reasons! {
     }
     EtcdDown { side: Side, table: String } = "etcd-down" {
         place: "StatefulSet {namespace}/etcd on the {side}",
-        problem: "etcd does not serve",
+        problem: "etcd does not serve requests",
         details: "{table}",
     }
     OldDataDown { table: String } = "old-data-down" {
         place: "StatefulSet {namespace}/etcd",
-        problem: "etcd does not serve",
-        remedy: "if the old data are gone, {ANEW}",
+        problem: "etcd does not serve requests",
+        remedy: "if the data from before the restore are gone, {ANEW}",
         details: "{table}",
         next: [RestoreAnew],
     }
@@ -225,7 +230,7 @@ reasons! {
     = "members-unhealthy" {
         place: "StatefulSet {namespace}/etcd on the {side}",
         problem: "{healthy} of {members} members of etcd are healthy",
-        remedy: "repair the other members",
+        remedy: "repair the unhealthy members",
         details: "{table}",
     }
     HistoryHidden { side: Side, remedy: Remedy } = "history-hidden" {
@@ -277,8 +282,8 @@ reasons! {
         place: "Namespace {namespace} on the destination",
         problem: "these machines have no Agent on the destination, and would provision other \
             bare-metal hosts: {machines}",
-        remedy: "read the log of the Assisted Service there; before multicluster engine (MCE) \
-            2.9, it deletes the Agents that it does not know",
+        remedy: "read the log of the Assisted Service there; before multicluster engine (MCE) 2.9, \
+            that service deletes Agents that are not in its database",
     }
     HostMustDetach { side: Side, host: String } = "host-must-detach" {
         place: "{host} on the {side}",
@@ -294,7 +299,8 @@ reasons! {
     // A recovery
     Listening = "listening" {
         place: "HostedCluster {cluster} on the destination",
-        problem: "listening for the heartbeats of the nodes",
+        problem: "waiting for the nodes to send heartbeats (renewals of their Leases in \
+            kube-node-lease)",
     }
     NodesSilent { machines: String, hosts: String } = "nodes-silent" {
         place: "Namespace {namespace} on the destination",

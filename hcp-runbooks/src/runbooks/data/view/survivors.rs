@@ -140,10 +140,11 @@ impl fmt::Display for MemberData {
             Self::Replayed { uncommitted: 0, .. } => f.write_str("down; its WAL was replayed"),
             Self::Replayed { uncommitted, .. } => write!(
                 f,
-                "down; its WAL was replayed, except for entries that it does not know to be committed: {uncommitted}"
+                "down; its WAL was replayed, except for this number of entries that are not known \
+                 to be committed: {uncommitted}"
             ),
             Self::DatabaseOnly { .. } => f.write_str(
-                "down; its WAL cannot be replayed, so writes that are only there are missing",
+                "down; its WAL cannot be replayed, so writes that are only in the WAL are missing",
             ),
             Self::Unread => f.write_str("down; its volume was not read, and may have newer data"),
             Self::Unreadable { cause } => write!(f, "down; {cause}"),
@@ -158,7 +159,8 @@ impl fmt::Display for Survivors {
                 Some(revision) if self.after_loss.contains(name) => {
                     writeln!(
                         f,
-                        "  {name}  revision {revision}: may have only the data from after the loss ({data})"
+                        "  {name}  revision {revision}: may have only what was written after etcd \
+                         lost its data ({data})"
                     )?;
                 }
                 Some(revision) => {
@@ -178,7 +180,9 @@ impl fmt::Display for Survivors {
         for entry in &self.flawed {
             writeln!(f, "  not compared, and perhaps newer: {entry}")?;
         }
-        f.write_str("A member may have missed the last writes that the others have acknowledged.")
+        f.write_str(
+            "A member may have missed the last writes that the other members have acknowledged.",
+        )
     }
 }
 
@@ -216,7 +220,12 @@ mod tests {
                 Some("a"),
                 "to be committed: 2",
             ),
-            ([DatabaseOnly { revision: 9 }, Unread], None, Some("a"), "only there are missing"),
+            (
+                [DatabaseOnly { revision: 9 }, Unread],
+                None,
+                Some("a"),
+                "only in the WAL are missing",
+            ),
         ] {
             let members = ["a", "b"]
                 .into_iter()
@@ -246,7 +255,11 @@ mod tests {
             after_loss: vec!["emptied".to_owned()],
         };
         assert_eq!(found.newest_member().unwrap().name, "intact");
-        assert!(found.to_string().contains("90: may have only the data from after the loss"));
+        assert!(
+            found
+                .to_string()
+                .contains("90: may have only what was written after etcd lost its data")
+        );
     }
 
     #[test]

@@ -27,7 +27,8 @@ subject! {
     }
     EtcdScaled { side: Side, replicas: i32, members: i32 } = "etcd-scaled" {
         place: "StatefulSet {namespace}/etcd on the {side}",
-        problem: "StatefulSet {namespace}/etcd has {replicas} replicas for {members} members",
+        problem: "StatefulSet {namespace}/etcd has {replicas} replicas, but its pod template \
+            configures {members} members",
         remedy: "scale the StatefulSet to {members} first, even if the pods do not get ready",
     }
     EtcdSharded { side: Side, name: String } = "etcd-sharded" {
@@ -64,7 +65,8 @@ subject! {
     }
     ClaimDeleted { side: Side, claim: String } = "claim-deleted" {
         place: "PersistentVolumeClaim {namespace}/{claim} on the {side}",
-        problem: "claim {claim} is being deleted, so a stop of etcd would destroy its data",
+        problem: "PersistentVolumeClaim {claim} is being deleted, so a stop of etcd would destroy \
+            its data",
         remedy: "take a backup if etcd still answers, then delete the pod that uses the claim",
     }
     SmallVolume { side: Side, claim: String, capacity: u64, free: u64, needed: u64, remedy: Remedy }
@@ -85,8 +87,8 @@ subject! {
         place: "Namespace {namespace} on the {side}",
         problem: "{namespace} has the control plane of the hosted cluster {owner}, not that of \
             {cluster}",
-        remedy: "check the name; two clusters whose namespace and name are the same when a dash \
-            joins them cannot share a management cluster",
+        remedy: "check the cluster's name; the control-plane namespace is named NAMESPACE-NAME, so \
+            two clusters such as a-b/c and a/b-c cannot share a management cluster",
     }
     StoreUntrusted { side: Side, output: String } = "store-untrusted" {
         place: "Pod {namespace}/hcp-trial on the {side}",
@@ -106,18 +108,21 @@ subject! {
     }
     CannotStartAgain { name: String, cause: Unplaced, remedy: &'static str } = "cannot-start-again" {
         place: "{namespace}/{name}",
-        problem: "{name} could not start after a stop, because {cause}",
+        problem: "{name} has to be stopped, but would be unable to start after a stop, because \
+            {cause}",
         remedy: "{remedy}",
         commands: placing(cause, cluster),
     }
     PodsDenied { name: String, answer: String } = "pods-denied" {
         place: "{namespace}/{name}",
-        problem: "{name} could not start after a stop, because the API server denies its pods: {answer}",
+        problem: "{name} has to be stopped, but would be unable to start after a stop, because the \
+            API server denies its pods: {answer}",
         remedy: "exempt namespace {namespace} from that policy, or repair the webhook",
     }
     ReferenceMissing { name: String, cause: MissingReference, remedy: &'static str } = "reference-missing" {
         place: "{namespace}/{name}",
-        problem: "{name} could not start after a stop, because {cause}",
+        problem: "{name} has to be stopped, but would be unable to start after a stop, because \
+            {cause}",
         remedy: "{remedy}",
     }
     CannotPause { cause: String } = "cannot-pause" {
@@ -153,7 +158,7 @@ subject! {
     QuotaExceeded { quota: String, resource: String, used: String, hard: String } = "quota-exceeded" {
         place: "ResourceQuota {namespace}/{quota}",
         problem: "ResourceQuota {quota} allows {hard} for {resource}, and {used} are in use, so \
-            stopped pods could not return",
+            the pods that this operation stops could not be created again",
         remedy: "raise the quota",
         commands: [raising(namespace, quota, resource, used)],
     }
@@ -168,7 +173,7 @@ subject! {
         problem: "somebody has removed the pause (spec.pausedUntil) of {object}, so the API was \
             not stopped; the field managers of its spec are: {managers}",
         remedy: "keep that tool or policy from resetting spec.pausedUntil, and run again; or undo \
-            the run",
+            the operation",
         next: [Undo],
     }
 }

@@ -9,7 +9,7 @@ subject! {
     SameSides = "same-sides" {
         place: "the two clients",
         problem: "the source and the destination are the same management cluster",
-        remedy: "check both contexts",
+        remedy: "check the kubeconfig contexts of the source and the destination",
     }
     OtherSides = "other-sides" {
         place: "the two clients",
@@ -25,18 +25,18 @@ subject! {
     NoSuchCluster = "no-such-cluster" {
         place: "HostedCluster {cluster}",
         problem: "neither the source nor the destination has {cluster}",
-        remedy: "check the name and both contexts",
+        remedy: "check the cluster's name and both kubeconfig contexts",
     }
     OnBothSides = "on-both-sides" {
         place: "Lease {namespace}/hcp-runbook on the source",
-        problem: "both sides have {cluster} with the same spec.infraID, and no move is on record \
-            (Lease {namespace}/hcp-runbook on the source)",
+        problem: "both management clusters have {cluster} with the same spec.infraID, and no move \
+            is on record (Lease {namespace}/hcp-runbook on the source)",
         remedy: "{TOUCH_NOTHING}; {BY_HAND}",
     }
     PausedByLostRun = "paused-by-lost-run" {
         place: "Lease {namespace}/hcp-runbook on the source",
-        problem: "a move or a restore has paused {cluster}, and its record is gone (Lease \
-            {namespace}/hcp-runbook on the source)",
+        problem: "a move or a restore has paused {cluster}, and the saved progress of that \
+            operation is gone (Lease {namespace}/hcp-runbook on the source)",
         remedy: "{TOUCH_NOTHING}; {BY_HAND}",
     }
     NodesOnSource = "nodes-on-source" {
@@ -49,12 +49,15 @@ subject! {
     AgentUnlabelled { machine: String } = "agents-on-source" {
         place: "AgentMachine {namespace}/{machine} on the source",
         problem: "{cluster} cannot move: no Agent has the label agentMachineRef={machine}, so the \
-            destination would install another host",
-        remedy: "update MCE to 2.9 or newer, whose provider writes the name there",
+            destination would not find the host of that AgentMachine, and would provision another \
+            bare-metal host",
+        remedy: "update the multicluster engine (MCE) to 2.9 or newer, whose Cluster API provider \
+            for Agents writes the AgentMachine's name into that label",
     }
     HostAttached { host: String } = "host-attached" {
         place: "{host} on the source",
-        problem: "{cluster} cannot move: Metal3 controls {host}, and would do so from both sides",
+        problem: "{cluster} cannot move: Metal3 controls {host}, and Metal3 on both management \
+            clusters would control that host during the move",
         remedy: "give the host the annotation baremetalhost.metal3.io/detached until the move has ended",
     }
     HostTaken { host: String } = "host-taken" {
@@ -70,7 +73,8 @@ subject! {
     }
     PortTaken { port: i64, service: String } = "port-taken" {
         place: "{service} on the destination",
-        problem: "the nodes of {cluster} call port {port}, which {service} has on the destination",
+        problem: "the nodes of {cluster} connect to node port {port}, which {service} already uses \
+            on the destination",
         remedy: "give that Service another node port, or choose another destination",
     }
     AddressesStay { cause: String } = "addresses-stay" {
@@ -83,8 +87,8 @@ subject! {
         place: "the HyperShift operator on the destination",
         problem: "the operator of the destination would not start {cluster}: {problem}; the \
             cluster's API was not stopped for this test",
-        remedy: "repair the cause and try again, or undo the move; leave out the trial if only the trial cluster is \
-            affected",
+        remedy: "repair the cause and try again, or undo the move; if the problem concerns only \
+            the paused test copy of the HostedCluster (hcp-trial-…), skip that test (the trial)",
         next: [Undo, SkipTrial],
     }
     ReleaseInstalling = "release-installing" {
@@ -150,7 +154,8 @@ subject! {
     }
     ClusterBlocked { condition: String } = "cluster-blocked" {
         place: "HostedCluster {cluster} on the source",
-        problem: "no operator starts the control plane of {cluster} while {condition}",
+        problem: "the HyperShift operator would not start the control plane of {cluster} on any \
+            management cluster while {condition}",
         remedy: "remove this cause first",
     }
     PoolRollsOut { pool: String } = "pool-rolls-out" {
@@ -191,8 +196,8 @@ subject! {
     }
     OwnedByNeighbour { object: String, owner: String } = "owned-by-neighbour" {
         place: "{object} on the destination",
-        problem: "{object} on the destination would be deleted with {owner}, and {cluster} needs \
-            it, too",
+        problem: "{object} on the destination would be garbage-collected with its owner {owner}, \
+            but {cluster} needs that object, too",
         remedy: "remove its ownerReferences",
     }
     NoStorageClass { class: String } = "no-storage-class" {
@@ -215,7 +220,7 @@ subject! {
         problem: "the move would delete namespace {namespace}, which contains HostedCluster {name}",
         remedy: "do not delete that HostedCluster, because its operator would delete what the \
             running cluster needs; if it is a twin (a second cluster with the same infraID), \
-            clean it up on the source, or else {BY_HAND}",
+            remove it with a clean-up of the source, or else {BY_HAND}",
         next: [CleanUp],
     }
 }

@@ -27,28 +27,29 @@ subject! {
     }
     TakenOver = "taken-over" {
         place: "HostedCluster {cluster} on the destination",
-        problem: "somebody has taken {cluster} over on the destination, so this move must touch \
-            neither side",
+        problem: "somebody has started or recreated {cluster} on the destination outside of this \
+            move, so this move must not change either management cluster",
         remedy: "{BY_HAND}",
     }
     AnotherCluster { side: Side, uid: String } = "another-cluster" {
         place: "HostedCluster {cluster} on the {side}",
-        problem: "somebody has created another {cluster} (UID {uid}) in namespace {namespace}, \
-            which this run would remove",
+        problem: "somebody has created another {cluster} (UID {uid}) in namespace {namespace}, and \
+            this operation would delete that namespace",
         remedy: "remove the new HostedCluster to continue; if its spec.infraID is that of the cluster that moves, \
             pause it and remove its finalizers first, or its operator deletes what the running cluster needs",
     }
     SmallTemplate { size: String, needed: u64 } = "small-template" {
         place: "StatefulSet {namespace}/etcd on the source",
-        problem: "the volumes of etcd on the destination would have {size}, and the backup needs \
-            {needed} MB",
-        remedy: "undo a run that has begun; compact and defragment etcd, or choose a smaller backup",
+        problem: "the volumes of etcd on the destination would have a size of only {size}, and the \
+            backup needs {needed} MB",
+        remedy: "if the move or recovery has begun, undo it; then compact and defragment etcd, or \
+            choose a smaller backup",
     }
     FieldsDropped { object: String, answer: String } = "fields-dropped" {
         place: "{object} on the destination",
         problem: "the destination would drop fields of {object} ({answer})",
-        remedy: "undo the run, and give the destination the same CRDs and feature gates as the \
-            source",
+        remedy: "undo the operation, and give the destination the same CRDs and feature gates as \
+            the source",
         next: [Undo],
     }
     SourceLostData { remedy: Remedy } = "source-lost-data" {
@@ -60,48 +61,51 @@ subject! {
     BaseOutdated = "base-outdated" {
         place: "StatefulSet {namespace}/etcd on the source",
         problem: "the source has received so many writes since the first backup of this move that \
-            the destination would have lower revisions",
+            the etcd revision would go backwards on the destination",
         remedy: "undo the move, and begin again",
         next: [Undo],
     }
     NoBackupOnRecord = "no-backup-on-record" {
         place: "Lease {namespace}/hcp-runbook on the source",
-        problem: "the run has no backup",
+        problem: "the saved progress of this move names no backup to restore",
         remedy: "{BY_HAND}",
     }
     LateWrites { write: String } = "late-writes" {
         place: "StatefulSet {namespace}/etcd on the source",
         problem: "{cluster} has new writes on the source ({write}): somebody has started an API \
-            server there, or one runs without a pod",
+            server there, or an API server process still runs although its pod is gone",
         remedy: "undo the move, which keeps all writes, and begin again",
         next: [Undo],
     }
     WritesOnBothSides { write: String, remedy: Remedy } = "writes-on-both-sides" {
         place: "StatefulSet {namespace}/etcd on both sides",
-        problem: "{cluster} has served on the destination, and after its stop also on the source \
-            ({write}), so both sides may have new writes",
-        remedy: "two control planes may be running now, so choose at once, which stops one of \
-            them: {remedy}",
+        problem: "the API of {cluster} has run on the destination, and etcd on the source was also \
+            written to after the move had stopped the API there ({write}), so both sides may have \
+            new writes (split brain)",
+        remedy: "two control planes may be running now, so decide at once which management cluster \
+            to keep (the control plane on the other is then stopped): {remedy}",
         next: remedy.actions(),
     }
     SignerLost { side: Side, name: String } = "signer-lost" {
         place: "Secret {namespace}/{name} on the {side}",
         problem: "Secret {namespace}/{name} is missing or has a new key on the {side}, so \
             certificates or tokens of the cluster may be invalid there",
-        remedy: "copy its data from the other side, and restart the pods that use it; if you have \
-            replaced the key on purpose, delete the Secret on the other side",
+        remedy: "copy the Secret's data from the other management cluster, and restart the pods \
+            that use the Secret; if you have replaced the key on purpose, delete the Secret on the \
+            other management cluster",
     }
     MachinesDiffer { machines: String } = "machines-differ" {
         place: "Namespace {namespace} on the destination",
-        problem: "the destination has created, changed or deleted machines or their owners \
-            ({machines}); the machines are paused now",
+        problem: "Machines or the Cluster API objects that own them were created, changed or \
+            deleted on the destination ({machines}); the Machines there are paused now",
         remedy: "find out why, then undo the move; if that is refused, {BY_HAND}",
         next: [Undo],
     }
     MachineLeftBehind { side: Side, name: String, provider_id: String } = "machine-left-behind" {
         place: "Machine {namespace}/{name} on the {side}",
-        problem: "the cluster works without the {side}, but only the {side} knows Machine \
-            {namespace}/{name}",
+        problem: "the hosted cluster no longer needs the {side}, but Machine {namespace}/{name} \
+            exists only on the {side}, so removing the cluster there would orphan the Machine's \
+            instance",
         remedy: "drain its node, terminate its instance ({provider_id}), remove the finalizers of the Machine, \
             delete it, and try again",
     }
@@ -131,20 +135,22 @@ subject! {
     }
     HubMissing = "hub-missing" {
         place: "the hub cluster of the multicluster engine (MCE) or of ACM",
-        problem: "this move has marked the ManagedCluster of {cluster}, and does not find it now",
-        remedy: "name the same hub as when the move began",
+        problem: "this move has protected the ManagedCluster of {cluster} against deletion, and \
+            does not find that ManagedCluster now",
+        remedy: "name the same MCE or ACM hub cluster as when the move began",
         next: [GiveHub],
     }
     OutageTooLong { cause: String } = "outage-too-long" {
         place: "HostedCluster {cluster} on the destination",
-        problem: "the destination has not served within the downtime limit: {cause}",
+        problem: "the cluster's API has not come up on the destination within the downtime limit: \
+            {cause}",
         remedy: "undo the move",
         next: [Undo],
     }
     WentBack { cause: String } = "went-back" {
         place: "HostedCluster {cluster} on the destination",
-        problem: "the move of {cluster} was undone automatically, and the source serves again with all writes; the \
-            reason was: {cause}",
+        problem: "the move of {cluster} was undone automatically, and the cluster's API runs on \
+            the source again, with all writes; the reason was: {cause}",
         remedy: "remove the cause, and begin a new move",
     }
 
@@ -158,30 +164,32 @@ subject! {
     MoveBeingUndone = "move-being-undone" {
         place: "Lease {namespace}/hcp-runbook on the source",
         problem: "this move is being undone",
-        remedy: "finish the undo; if you cannot, abandon it, and resume the move",
+        remedy: "finish the undo; if you cannot, abandon the undo, and resume the move",
         next: [Undo, AbandonUndo],
     }
     TooLateToUndo = "too-late-to-undo" {
         place: "Lease {namespace}/hcp-runbook on the source",
-        problem: "the last step has begun, and may have removed parts of the source",
+        problem: "the move cannot be undone: its last step has begun, and may have deleted objects \
+            of the cluster on the source",
         remedy: "finish the move, then move the cluster back",
     }
     MembersNotReady { ready: i32 } = "members-not-ready" {
         place: "StatefulSet {namespace}/etcd on the source",
-        problem: "only {ready} pods of etcd in {namespace} on the source are ready, and all must \
-            get the data back",
-        remedy: "repair the other members first, or resume the move",
+        problem: "only {ready} pods of etcd in {namespace} on the source are ready, but the undo \
+            must restore the destination's data on all members",
+        remedy: "repair the members that are not ready first, or resume the move",
     }
     TooLateToGiveUp = "too-late-to-give-up" {
         place: "StatefulSet {namespace}/etcd on the source",
-        problem: "the undo has begun to restore the destination's data on the source",
+        problem: "it is too late to give up the destination: the undo has begun to restore the \
+            destination's data on the source",
         remedy: "undo without giving up the destination, or abandon the undo; if neither can finish, {BY_HAND}",
         next: [AbandonUndo],
     }
     BackupUnreadable { backup: String, error: String } = "backup-unreadable" {
         place: "the store",
-        problem: "the undo needs {backup}, and cannot take a new backup of the destination: \
-            {error}",
+        problem: "the undo needs the backup {backup}, which is unreadable, and cannot take a new \
+            backup of the destination: {error}",
         remedy: "repair the store or etcd on the destination, and undo again; only if both are \
             lost, {GIVE_UP}",
         next: [GiveUpDestination],
@@ -189,7 +197,8 @@ subject! {
     WritesDuringUndo = "writes-during-undo" {
         place: "StatefulSet {namespace}/etcd on the destination",
         problem: "the data of {cluster} have changed during the undo",
-        remedy: "if an API server runs without a pod, stop its process; then undo again",
+        remedy: "if an API server process still runs on a node although its pod is gone, stop that \
+            process; then undo again",
     }
     DestinationLacksData = "destination-lacks-data" {
         place: "StatefulSet {namespace}/etcd on the destination",
@@ -205,7 +214,8 @@ subject! {
     }
     SettingChanged { setting: &'static str, remedy: Remedy } = "setting-changed" {
         place: "HostedCluster {cluster}",
-        problem: "{setting} has changed during the move, so the source might not read its data",
+        problem: "{setting} has changed during the move, so after an undo, the control plane on \
+            the source might be unable to read the etcd data",
         remedy: "{remedy}, and then move the cluster back",
         next: remedy.actions(),
     }

@@ -56,8 +56,8 @@ subject! {
         place: "HostedCluster {cluster} on the source",
         problem: "{owner} owns {objects}, and would create a twin of the cluster (a second cluster with the same infraID) on the source",
         remedy: "take the cluster out of GitOps: switch off that tool's sync, remove its ownership \
-            marks on the source management cluster with the printed command, and only then take \
-            these objects out of Git or the policy, with pruning off",
+            labels and annotations on the source management cluster with the printed command, and \
+            only then take these objects out of Git or the policy, with pruning off",
         commands: [command.clone()],
     }
     MirrorDiffers { pools: String, image: String } = "mirror-differs" {
@@ -90,8 +90,10 @@ subject! {
     }
     SourceRecords { time: Timestamp } = "source-records" {
         place: "the store",
-        problem: "{cluster} was backed up or recorded at {time:.0}, so its old control plane is still running",
-        remedy: "move the cluster, or switch the source off (the old management cluster)",
+        problem: "{cluster} wrote a backup or continuous-backup data to the store at {time:.0}, so \
+            its old control plane is still running",
+        remedy: "move the cluster instead of recovering it, or switch the source off (the old \
+            management cluster)",
     }
     ClusterExists { is_deleted: bool } = "cluster-exists" {
         place: "HostedCluster {cluster} on the destination",
@@ -126,15 +128,16 @@ subject! {
     SourceRuns { time: Timestamp } = "source-runs" {
         place: "the store",
         problem: "the old etcd of {cluster} was backed up at {time:.0}, so the old control plane is still running",
-        remedy: "undo the recovery; then move the cluster, or switch the source off (the old \
-                 management cluster) and begin again",
+        remedy: "undo the recovery; then move the cluster instead of recovering it, or switch the \
+            source off (the old management cluster) and begin again",
         next: [Undo],
     }
     SignerDiffers { name: String } = "signer-differs" {
         place: "Secret {namespace}/{name} on the destination",
         problem: "Secret {namespace}/{name} is missing or differs from the backup, so \
                   certificates or tokens of the cluster are invalid",
-        remedy: "write the Secret's data back from the objects in the backup, which `age --decrypt` opens",
+        remedy: "decrypt the backup's Kubernetes objects with `age --decrypt`, and copy the \
+            Secret's data from there",
     }
     MachinesGone { machines: String } = "machines-gone" {
         place: "Namespace {namespace} on the destination",
@@ -146,7 +149,8 @@ subject! {
     // A clean-up
     NotSuperseded { why: &'static str } = "not-superseded" {
         place: "HostedCluster {cluster} on the source",
-        problem: "nothing proves that the source management cluster has only an outdated leftover of {cluster}: {why}",
+        problem: "cannot confirm that {cluster} on the source management cluster is only an \
+            outdated leftover that is safe to remove: {why}",
         remedy: "check the name, and that you have not swapped source and destination: give the \
             management cluster that has the cluster now as the destination",
     }

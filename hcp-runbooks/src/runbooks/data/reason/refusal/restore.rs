@@ -116,14 +116,15 @@ subject! {
     }
     RestoredDataNotServed { since: Timestamp } = "restored-data-not-served" {
         place: "StatefulSet {namespace}/etcd",
-        problem: "the API was started since the restore of {since:.0}, and etcd does not serve \
-            the restored data now",
+        problem: "the API servers were started after the restore that began at {since:.0}, but \
+            etcd is now down or no longer has the restored data",
         remedy: "repair etcd and run again, or {ANEW}",
         next: [RestoreAnew],
     }
     RestoredDataWritten { since: Timestamp } = "restored-data-written" {
         place: "StatefulSet {namespace}/etcd",
-        problem: "the restore of {since:.0} has replaced etcd's data, and etcd has received writes since",
+        problem: "the restore that began at {since:.0} has replaced etcd's data, and etcd has \
+            received writes since",
         remedy: "repair the API servers and run again to finish the restore; to restore once more, {ANEW}",
         next: [RestoreAnew],
     }
@@ -136,7 +137,8 @@ subject! {
     }
     RestoreClosed { run: &'static str, since: Timestamp } = "restore-closed" {
         place: "Lease {namespace}/hcp-runbook",
-        problem: "the cluster has been in use since {run} of {since:.0}, which is closed now",
+        problem: "{run} of {since:.0} was left unfinished, and the cluster has been in use since \
+            then, so that operation has now been ended instead of resumed",
         remedy: "for a new restore, plan again",
     }
     ReplacementHasNoUndo = "replacement-has-no-undo" {
@@ -152,10 +154,10 @@ subject! {
     }
     NoQuorumBefore = "no-quorum-before" {
         place: "StatefulSet {namespace}/etcd",
-        problem: "etcd in {namespace} had no quorum before this restore, so members without data \
-            might start an empty cluster",
-        remedy: "finish the restore, or {ANEW}; each volume keeps its old data in data.before-…; if etcd has healed, \
-            {BY_HAND}",
+        problem: "etcd in {namespace} had no quorum before this restore, so the restore cannot be \
+            undone: members without data might start an empty cluster",
+        remedy: "finish the restore, or {ANEW}; each etcd volume keeps its old data in the \
+            directory data.before-…; if etcd has regained its quorum by itself, {BY_HAND}",
         next: [RestoreAnew],
     }
     WritesCannotBeSaved = "writes-cannot-be-saved" {
@@ -174,8 +176,8 @@ subject! {
     }
     OldDataGone = "old-data-gone" {
         place: "StatefulSet {namespace}/etcd",
-        problem: "etcd in {namespace} still has the restored data, because the directories \
-            data.before-… are gone from its volumes",
+        problem: "etcd in {namespace} still has the restored data after the undo, because the \
+            directories data.before-…, which held the old data, are gone from its volumes",
         remedy: "{ANEW}",
         next: [RestoreAnew],
     }
@@ -194,7 +196,7 @@ subject! {
     }
     NotWhole { state: &'static str, may_pass: bool } = "not-whole" {
         place: "HostedCluster {cluster}",
-        problem: "the objects of {cluster} were not saved, because it {state}",
+        problem: "the Kubernetes objects of {cluster} were not saved, because the cluster {state}",
         remedy: "check the name, and try again when the cluster runs normally",
         next: wait_if(*may_pass),
     }

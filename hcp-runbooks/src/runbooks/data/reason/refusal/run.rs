@@ -22,15 +22,15 @@ subject! {
     BundleFailed { directory: String, program: String, error: String } = "bundle-failed" {
         place: "{directory}",
         problem: "cannot write a bundle to {directory}: {error}",
-        remedy: "check the directory, the recipient and the program {program}, and run again or \
-            undo; the cluster is paused",
+        remedy: "check the directory, the recipient (the public age key) and the program \
+            {program}, and run again or undo; the cluster is paused",
     }
 
     // The journal
     ClusterRecreated = "cluster-recreated" {
         place: "Lease {namespace}/hcp-runbook",
         problem: "a restore, move or recovery of a deleted HostedCluster of this name is not finished",
-        remedy: "delete Lease {namespace}/hcp-runbook to abandon that run",
+        remedy: "delete Lease {namespace}/hcp-runbook to abandon that operation",
     }
     AnotherRun = "another-run" {
         place: "Lease {namespace}/hcp-runbook",
@@ -46,7 +46,7 @@ subject! {
     JournalGone = "journal-gone" {
         place: "Lease {namespace}/hcp-runbook",
         problem: "Lease {namespace}/hcp-runbook with the saved progress of this restore, move or recovery is gone",
-        remedy: "unless another process has ended the run, {BY_HAND}",
+        remedy: "unless another process has finished or undone the operation, {BY_HAND}",
     }
     JournalLeft { error: String } = "journal-left" {
         place: "Lease {namespace}/hcp-runbook",
@@ -57,13 +57,13 @@ subject! {
         place: "Lease {namespace}/hcp-runbook",
         problem: "Lease {namespace}/hcp-runbook has an unfinished operation that another version \
             of this program has begun",
-        remedy: "finish or undo the run with the program that began it, or {BY_HAND}",
+        remedy: "finish or undo that operation with the program that began it, or {BY_HAND}",
     }
     OtherRunbook = "other-runbook" {
         place: "Lease {namespace}/hcp-runbook",
-        problem: "Lease {namespace}/hcp-runbook has an unfinished run of another runbook (a move, \
-                  a restore or a recovery)",
-        remedy: "finish or undo the run with the program that began it, or {BY_HAND}",
+        problem: "Lease {namespace}/hcp-runbook records an unfinished operation of another kind (a \
+            move, a restore or a recovery)",
+        remedy: "finish or undo that operation with the program that began it, or {BY_HAND}",
     }
     NothingToUndo { runbook: &'static str } = "nothing-to-undo" {
         place: "Lease {namespace}/hcp-runbook",
