@@ -26,15 +26,15 @@ impl fmt::Display for BackupGap {
         match self {
             Self::UserVolumes { namespace } => write!(
                 f,
-                "The persistent volumes of the cluster's users are claims in namespace {namespace} \
-                 of its management cluster, and in no backup of hcp. Save and restore them with \
-                 OADP (Velero)."
+                "The hosted cluster's persistent volumes are stored in PersistentVolumeClaims in \
+                 namespace {namespace} of the management cluster, and hcp does not back them up. Save \
+                 and restore them with OADP (Velero)."
             ),
             Self::Hosts { namespace } => write!(
                 f,
-                "The backup lacks the hosts, so a recovery cannot adopt them. Allow get and list \
-                 for agents, infraenvs, nmstateconfigs, baremetalhosts and secrets in namespace \
-                 {namespace}."
+                "The backup lacks the bare-metal hosts, so a recovery cannot adopt them. Grant the \
+                 account that takes the backups get and list for agents, infraenvs, nmstateconfigs, \
+                 baremetalhosts and secrets in namespace {namespace}."
             ),
         }
     }

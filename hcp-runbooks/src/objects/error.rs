@@ -41,7 +41,10 @@ pub enum ObjectsError {
         reason: Unreadable,
     },
     /// An object with hidden values cannot be applied.
-    #[error("{0}: cannot be applied while its secret values are hidden; ask to show secrets")]
+    #[error(
+        "{0}: cannot be applied while its secret values are hidden; repeat the request with the \
+        option that shows secrets"
+    )]
     SecretsHidden(Box<ObjectId>),
     /// The object cannot be written as YAML.
     #[error(transparent)]
@@ -53,7 +56,8 @@ pub enum ObjectsError {
     NoObjects,
     /// The deletion of this namespace had begun, so some of its objects may be gone.
     #[error(
-        "the namespace {0:?} is already being deleted, and may lack objects; take an older backup or an earlier moment"
+        "the namespace {0:?} is already being deleted (Terminating) in this backup, and may lack \
+         objects; choose an older backup or an earlier point in time"
     )]
     Terminating(String),
     /// No key below the given prefix is that of an object.

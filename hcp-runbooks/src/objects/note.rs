@@ -112,7 +112,8 @@ impl fmt::Display for Removal {
             Self::AssignedByCluster => "the cluster assigns a new value",
             Self::NotInNewObject => "a new object must not have it",
             Self::PushedTags => {
-                "PUSHED TAGS do not come back; push them again, or give `oc tag` the images in the stored object"
+                "PUSHED TAGS do not come back when you apply this ImageStream; push the images again, \
+                 or run `oc tag` with the images that status.tags lists in the backup"
             }
         })
     }

@@ -21,7 +21,8 @@ use crate::runbooks::Stopped;
 pub enum UpgradeError {
     /// A rollout has failed.
     #[error(
-        "{cluster}: {standing}{}\nNo cluster takes another step. Remove the cause, and run the upgrade again.",
+        "{cluster}: {standing}{}\nNo further upgrade step is started on any cluster. Remove the cause, \
+         and run the upgrade again.",
         lines(diagnosis)
     )]
     Failed {
@@ -59,7 +60,7 @@ pub enum UpgradeError {
     #[error(transparent)]
     Fleet(#[from] FleetError),
     /// The backup before a step has failed.
-    #[error("cannot back up {cluster}, so its step was not taken")]
+    #[error("cannot back up {cluster}, so its next upgrade step was not started")]
     Backup {
         /// `NAMESPACE/NAME`.
         cluster: String,
@@ -78,7 +79,8 @@ pub enum UpgradeError {
     },
     /// The requests of a turn have not ended within this time.
     #[error(
-        "the management cluster has not answered all requests within {0:.1?}; if this lasts, give each turn more time"
+        "the management cluster has not answered all requests within {0:.1?}; if this timeout recurs, \
+         check its API server, or raise the time limit of each turn (one pass of the upgrade loop)"
     )]
     TooSlow(Duration),
 }

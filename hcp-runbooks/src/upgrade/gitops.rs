@@ -55,7 +55,11 @@ pub(super) fn pool_of<'a>(cluster: &Cluster<'a>, step: &Step) -> Option<&'a Node
 
 impl fmt::Display for GitPatch {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "# {} owns this object, so change its source.", self.owner)?;
+        writeln!(
+            f,
+            "# {} owns this object, so make this change in the manifests that it applies.",
+            self.owner
+        )?;
         writeln!(f, "apiVersion: hypershift.openshift.io/v1beta1\nkind: {}", self.kind)?;
         writeln!(
             f,

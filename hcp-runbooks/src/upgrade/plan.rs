@@ -246,13 +246,14 @@ impl fmt::Display for UpgradePlan {
             Choice::SaferThan(newest) => {
                 write!(
                     f,
-                    "; the newer releases up to {newest} have open risks or no path (name one to see them)"
+                    "; the newer releases up to {newest} have unaccepted risks or no upgrade path (name \
+                     such a release as the target to see why)"
                 )
             }
             Choice::Continued(cluster) => {
                 write!(
                     f,
-                    ", as begun with {} (name a version to choose another)",
+                    ", the target of the upgrade already begun on {} (name a version to choose another target)",
                     Printable::new(cluster)
                 )
             }
@@ -330,7 +331,7 @@ impl fmt::Display for Wait {
         match self {
             Self::Failure(cluster) => write!(f, "stopped, because {cluster} has failed"),
             Self::Wave(wave) => write!(f, "waits for the wave {wave}"),
-            Self::Soak(end) => write!(f, "waits for the end of the soak at {end:.0}"),
+            Self::Soak(end) => write!(f, "waits for the end of the soak time at {end:.0}"),
             Self::Window(opening) => write!(f, "waits for the window at {opening:.0}"),
             Self::Turn => f.write_str("waits for its turn"),
             Self::Gate(why) => write!(f, "waits for the gate: {}", Printable::new(why)),

@@ -55,7 +55,9 @@ pub enum PlanError {
     #[error("{0}")]
     NoRelease(Box<Finding<UpgradeRule>>),
     /// The list of waves is empty.
-    #[error("there is no wave; add one")]
+    #[error(
+        "the upgrade has no wave (a group of clusters that are upgraded together); add at least one wave"
+    )]
     NoWave,
     /// A wave chooses no cluster. A misspelt label must not turn the canaries off.
     #[error("the wave {0:?} has no cluster of its own; correct its selector, or remove it")]

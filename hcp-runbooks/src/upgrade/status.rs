@@ -82,7 +82,7 @@ impl fmt::Display for UpgradeStatus {
         Printable::new(&self.cluster).fmt(f)?;
         self.version.iter().try_for_each(|version| write!(f, " at {version}"))?;
         match &self.upgrade {
-            None if self.unreadable.is_empty() => f.write_str(": no run has begun an upgrade")?,
+            None if self.unreadable.is_empty() => f.write_str(": hcp has not begun an upgrade")?,
             None => f.write_str(": unknown")?,
             Some(upgrade) => {
                 write!(f, ": {upgrade}")?;

@@ -35,5 +35,10 @@ pub(super) fn write_soak<S: Serializer>(soak: &SignedDuration, to: S) -> Result<
 pub(super) fn read_windows<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Window>, D::Error> {
     Option::<Vec<Window>>::deserialize(from)?
         .filter(|all| all.iter().all(|window| window.length.is_positive()))
-        .ok_or_else(|| D::Error::custom("list windows with a length above 0s, or remove the key"))
+        .ok_or_else(|| {
+            D::Error::custom(
+                "list maintenance windows with a length above 0s, or remove the \
+            key to allow upgrades at any time",
+            )
+        })
 }

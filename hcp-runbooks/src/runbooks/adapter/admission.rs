@@ -47,7 +47,7 @@ async fn try_pods(
     };
     let denials =
         admission::try_pods(connection.client, connection.namespace, controller, asker, pods).await;
-    denials.map_err(Fault::api("try the pods of the control plane"))
+    denials.map_err(Fault::api("create the control plane's pods as a dry run"))
 }
 
 /// Returns the Secrets and ConfigMaps that the templates of etcd and of the API servers lack.

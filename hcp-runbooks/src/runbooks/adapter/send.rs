@@ -126,7 +126,9 @@ async fn to_group(group: &[Recipient<'_>], need: &Need, backup: &Backup) -> Resu
         }
         tracing::info!(
             target: LOG_TARGET,
-            "the members restore the snapshot with etcdutl themselves, because the scratch directory is small, or this program is untested with their etcd version or settings"
+            "the etcd members restore the snapshot with etcdutl themselves; this program does not build \
+             their data directory, because its scratch directory is too small, or it is untested with \
+             their etcd version or settings"
         );
     }
     send_snapshot(group, need, backup).await

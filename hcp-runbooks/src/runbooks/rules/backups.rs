@@ -114,7 +114,9 @@ impl DataReview {
         let running = running_members(reader)?;
         if let Some(older) = history.continued_instead(chosen, BackupScope::default(), &running) {
             self.notices.push(Notice::DataChoice(format!(
-                "the chosen data are from another etcd cluster, such as a restored copy or an undone restore; the running etcd continues the backup {}, so name that backup to restore its data",
+                "the chosen data are from another etcd cluster, such as a restored copy or an undone \
+                 restore; the data of the running etcd descend from the backup {}, so name that backup \
+                 to restore them",
                 older.id()
             )));
         }

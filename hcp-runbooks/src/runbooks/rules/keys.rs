@@ -46,8 +46,10 @@ const fn way_back(
         ),
         (true, true) => (
             Some("activeKey"),
-            "this release ignores backupKey, so make the missing key the active key again, unpaused; if the API \
-             serves, wait for the condition EtcdDataEncryptionUpToDate. Rotate again after the restore",
+            "this release ignores backupKey, so make the missing key the active key in \
+             spec.secretEncryption again, while the HostedCluster is not paused; if the hosted \
+             cluster's API is up, wait for the condition EtcdDataEncryptionUpToDate. Rotate the key \
+             again after the restore",
         ),
         (true, false) => (
             None,

@@ -109,7 +109,7 @@ impl fmt::Display for Notice {
             Self::Nodes(nodes) => nodes.fmt(f),
             Self::KeysReplaced(keys) => write!(
                 f,
-                "spec.secretEncryption gets new Secrets with the keys that the data need: {}.",
+                "spec.secretEncryption gets new Secrets with the encryption keys that the restored etcd data need: {}.",
                 joined(keys)
             ),
             Self::ObjectsOlder { saved, by_seconds } => write!(
@@ -117,7 +117,9 @@ impl fmt::Display for Notice {
                 "The HostedCluster, its NodePools and its Machines are restored as saved at {saved:.0}, {:#} before the time of the etcd data.",
                 SignedDuration::from_secs(*by_seconds)
             ),
-            Self::Twin => f.write_str("The source management cluster has a twin: a new cluster with the same infraID."),
+            Self::Twin => f.write_str("The HostedCluster on the source management cluster is a \
+                duplicate: it was created again, with the same infraID as the cluster on the \
+                destination."),
             Self::OidcOverwritten => f.write_str(
                 "The second cluster with the same infraID on the source may have overwritten the OIDC documents. Afterwards, remove only the finalizer hypershift.io/aws-oidc-discovery from the HostedCluster on the destination: its operator then uploads them again, to its own bucket.",
             ),
@@ -127,7 +129,9 @@ impl fmt::Display for Notice {
             ),
             Self::NewerRecording(time) => write!(
                 f,
-                "NEWER DATA are recorded, until {time:.0}. To keep them, choose the restore point `latest` instead of a backup, or `last-good` if etcd has lost data."
+                "NEWER DATA are recorded in the continuous backup, until {time:.0}. To keep them, \
+                 choose the restore point `latest` instead of a backup, or `last-good` if etcd has lost \
+                 data."
             ),
             Self::DataChoice(warning) => write!(f, "Check the choice of data: {warning}."),
             Self::UnusableRecording(why) => {
@@ -147,7 +151,9 @@ impl fmt::Display for Notice {
             ),
             Self::FlawedEntry(entry) => write!(
                 f,
-                "{entry}. That entry may be newer than this backup, and cannot show whether the old control plane still runs."
+                "{entry}. That entry in the backup store may be newer than the chosen backup. It is \
+                 unusable, so the check whether the old control plane still runs cannot take it into \
+                 account."
             ),
             Self::Unsaved(gap) => gap.fmt(f),
             Self::NeverRun(platform) => write!(
@@ -161,7 +167,9 @@ impl fmt::Display for Notice {
             Self::Mark(mark) => write_mark(f, mark),
             Self::NodePorts { addresses, ports } => write!(
                 f,
-                "Nodes and users connect to {} on the node ports {}. The destination gets the same ports. Point that address at its nodes when the step \"start the control plane\" is done.",
+                "Nodes and users connect to {} on the node ports {}. The destination gets the same \
+                 ports. Point that address at the nodes of the destination management cluster when the \
+                 step \"start the control plane\" is done.",
                 joined(addresses),
                 joined(ports)
             ),
@@ -170,11 +178,14 @@ impl fmt::Display for Notice {
             ),
             Self::RouterDomain(domain) => write!(
                 f,
-                "The base domain {domain} belongs to the router of the old management cluster, and cannot change. The console and all routes work elsewhere only if you point that domain there."
+                "The base domain {domain} belongs to the router of the old management cluster, and \
+                 cannot change. The console and all routes work only if you point that domain's DNS \
+                 records at the router of the new management cluster."
             ),
             Self::DnsByHand(names) => write!(
                 f,
-                "No external DNS of HyperShift was found for {}. Point these names at the destination when it serves.",
+                "No external DNS of HyperShift was found for {}. Point these DNS names at the \
+                 destination once the API is up there.",
                 joined(names)
             ),
             Self::HubKept(name) => write!(
@@ -187,18 +198,26 @@ impl fmt::Display for Notice {
                 ShellCommand::new("oc get managedcluster").arg(name).words("-o yaml").on_other_cluster(OtherCluster::Hub)
             ),
             Self::HubOutOfReach => f.write_str(
-                "The multicluster engine (MCE) deletes the hub's ManagedCluster when the source's HostedCluster is deleted, and this run has not found that object. Name the hub. Or, on the hub: set its annotation open-cluster-management/created-via to hive now; a minute after the end, set that back, and write the destination into import.open-cluster-management.io/hosting-cluster-name.",
+                "The multicluster engine (MCE) deletes the hub's ManagedCluster when the source's \
+                 HostedCluster is deleted, and this program has not found that ManagedCluster, so it \
+                 cannot protect it. Name the hub cluster. Or edit the ManagedCluster on the hub \
+                 yourself: set its annotation open-cluster-management/created-via to hive now; a minute \
+                 after this operation ends, restore the old value, and set the annotation \
+                 import.open-cluster-management.io/hosting-cluster-name to the destination's name on \
+                 the hub.",
             ),
             Self::Images(images) => {
                 f.write_str("Whoever can write to the backup store can choose the container images that will run. Check them:")?;
                 images.iter().try_for_each(|image| write!(f, "\n  {}", Printable::new(image)))
             }
             Self::AgentNamespace(name) => {
-                write!(f, "The hosts and their Secrets are created in namespace {}.", Printable::new(name))
+                write!(f, "The objects of the bare-metal hosts (such as Agents) and their Secrets are \
+                    created in namespace {}.", Printable::new(name))
             }
             Self::NamespaceLabels(labels) => write!(
                 f,
-                "The namespaces do not get the labels {}. Add those that you need.",
+                "The namespaces do not get the labels {} from the backup, because only known labels are \
+                 restored. Add the labels that you need yourself.",
                 Printable::new(&joined(labels))
             ),
             Self::VirtualMachinesEnd => f.write_str(

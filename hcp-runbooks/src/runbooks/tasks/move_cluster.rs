@@ -117,7 +117,8 @@ impl MoveCluster {
         }
         writeln!(
             f,
-            "Secrets that the cluster only names, such as its encryption key, also stay on the source."
+            "Secrets that the HostedCluster references but does not own, such as its encryption key, \
+             are not deleted from the source."
         )?;
         if self.uses_ovn && self.choices.skip_network_restart {
             writeln!(f, "The OVN pods are not restarted, so new workloads may not start.")?;
@@ -129,7 +130,7 @@ impl MoveCluster {
             _ if state.phase.has_reached(Step::Unpublish) => Ok(()),
             Some(seconds) => writeln!(
                 f,
-                "If the destination has not served after {:#}, the move is undone automatically.",
+                "If the API is not up on the destination after {:#} of downtime, the move is undone automatically.",
                 SignedDuration::from_secs(seconds.into())
             ),
             None => writeln!(
@@ -277,17 +278,21 @@ impl fmt::Display for MoveCluster {
                 let directory = bundle.directory.display();
                 writeln!(
                     f,
-                    "Each backup of the source writes a bundle to {directory}; keep the newest."
+                    "Each backup of the source writes a bundle (an encrypted export of the cluster's \
+                     objects and keys) to {directory}; keep the newest bundle."
                 )?;
             } else if *backs_up_whole {
                 writeln!(
                     f,
-                    "Steps {trial} and {backup} take whole backups, for a recovery if a management cluster is lost."
+                    "Steps {trial} and {backup} take whole backups (etcd plus the cluster's objects and \
+                     keys), for a recovery if a management cluster is lost."
                 )?;
             } else {
                 writeln!(
                     f,
-                    "The store has no recipients (encryption keys), so the move takes no whole backup. Without a whole backup, losing the source can lose the cluster."
+                    "The store has no recipients (encryption keys), so the move takes no whole backup \
+                     (etcd plus the cluster's objects and keys). Without a whole backup, losing the \
+                     source can lose the cluster."
                 )?;
             }
         }
@@ -296,24 +301,30 @@ impl fmt::Display for MoveCluster {
         for (pool, nodes) in
             wanted_nodes(choices, state).into_iter().filter(|(_, nodes)| *nodes > 0)
         {
-            writeln!(f, "Ready nodes that NodePool {pool} must get back: {nodes}.")?;
+            writeln!(
+                f,
+                "Ready nodes that NodePool {pool} must have before the move can finish: {nodes}."
+            )?;
         }
         if choices.give_up_source {
-            writeln!(f, "All writes on the source since its stop are lost.")?;
+            writeln!(
+                f,
+                "All writes made on the source after the move stopped its control plane are lost."
+            )?;
         }
         f.write_str(if choices.give_up_destination || state.stays_given_up() {
-            "`undo` loses all writes on the destination. Afterwards, restart the kubelets and all \
-             other clients that have used it."
+            "`undo` loses all writes on the destination. Afterwards, restart the kubelets and all other \
+             clients that have used the API on the destination."
         } else if state.is_undo() {
-            "This move is being undone. After a stop of the control plane, the API is down until \
-             its start on the source has ended."
+            "This move is being undone. If the control plane has been stopped, the API is down until \
+             the control plane runs on the source again."
         } else if state.phase.has_reached(Step::RemoveSource) {
             "The cluster runs on the destination, and `undo` is no longer possible."
         } else {
             return write!(
                 f,
-                "The API is down from step {} to step {}{}. Until step {} has ended, `undo` brings \
-                 the cluster back.",
+                "The API is down from step {} to step {}{}. Until step {} has ended, `undo` brings the \
+                 cluster back to the source.",
                 state.number_of(Step::StopSource),
                 state.number_of(Step::Unpublish),
                 self.estimate

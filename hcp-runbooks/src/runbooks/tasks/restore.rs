@@ -128,7 +128,11 @@ impl RestoreInPlace {
         self.estimate().iter().try_for_each(|estimate| write!(f, ", for {estimate}"))?;
         let unprepared = self.details.why_unprepared;
         match state.detour.as_deref().or(unprepared) {
-            Some(cause) => writeln!(f, ". The backup is transferred meanwhile, because {cause}."),
+            Some(cause) => writeln!(
+                f,
+                ". The backup is transferred during this downtime instead of \
+                before it, because {cause}."
+            ),
             None => writeln!(f, "."),
         }
     }
@@ -292,7 +296,8 @@ impl fmt::Display for RestoreInPlace {
         } else {
             writeln!(
                 f,
-                "All writes since {:.0} are lost. If etcd still answers, you can back them up first; then name the older backup to restore.",
+                "All writes since {:.0} are lost. If etcd still answers, you can back them up first; \
+                 then name this backup explicitly, because it is no longer the newest.",
                 backup.time
             )?;
         }
@@ -315,8 +320,8 @@ impl fmt::Display for RestoreInPlace {
         } else if state.had_quorum() {
             write!(
                 f,
-                "`undo` gives the members their old data back, until step {} is done. An hour \
-                 after step {}, `undo` is refused if the API is up again.",
+                "`undo` gives the members their old data back, until step {} is done. Once an hour has \
+                 passed since step {}, `undo` is refused if the API is up again.",
                 state.number_of(Step::Unpause),
                 state.number_of(Step::StopEtcd)
             )

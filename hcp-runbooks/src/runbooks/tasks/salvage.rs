@@ -135,9 +135,10 @@ impl fmt::Display for Salvage {
             (None, Some(_)) => {
                 f.write_str("No member that could be read is newer than the backup.")
             }
-            (None, None) => {
-                f.write_str("No data were found. If you have a file of this etcd, import that file as a backup.")
-            }
+            (None, None) => f.write_str(
+                "No data were found. If you have a snapshot or database file of this etcd, \
+                    import that file as a backup.",
+            ),
         }
     }
 }

@@ -93,8 +93,13 @@ impl Upgrader {
         let Some(ask) = self.gate.as_ref().filter(|_| plan.all_due().next().is_some()) else {
             return;
         };
-        let late =
-            |_| Err(format!("it has not answered within {} seconds", GATE_TIMEOUT.as_secs()));
+        let late = |_| {
+            Err(format!(
+                "the health check before the next upgrade step has timed out after {} \
+                seconds",
+                GATE_TIMEOUT.as_secs()
+            ))
+        };
         let Err(why) = tokio::time::timeout(GATE_TIMEOUT, ask()).await.unwrap_or_else(late) else {
             return;
         };

@@ -105,11 +105,13 @@ fn overreach(object: &Value) -> Option<&'static str> {
     if ["hostNetwork", "hostPID", "hostIPC"].iter().any(|field| pod[field] == true)
         || ports.any(|port| port["hostPort"].as_i64() > Some(0))
     {
-        Some("asks for the network or the processes of a node")
+        Some("uses hostNetwork, hostPID, hostIPC or a hostPort")
     } else if sources.any(|(source, _)| !VOLUMES.contains(&source.as_str()))
         || items(&spec["volumeClaimTemplates"]).iter().any(binds_volume)
     {
-        Some("mounts a volume that is not its own")
+        Some(
+            "mounts a volume that is not its own (such as a hostPath, or an existing claim or PersistentVolume)",
+        )
     } else {
         contexts.any(has_privileges).then_some("asks for privileges")
     }

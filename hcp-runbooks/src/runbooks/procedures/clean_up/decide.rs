@@ -128,7 +128,8 @@ fn successor(sides: Sides<'_>) -> Decision<&Cluster> {
             "the cluster of this name on the destination has a different infraID or OpenShift cluster id",
         ),
         Some(old) if old.created >= new.created || new.meta().run.is_none() => not(
-            "no move or recovery shows that the destination's copy is newer than the source's copy",
+            "the HostedCluster on the destination is not newer than the HostedCluster on the source, or \
+             was not created by a move or a recovery",
         ),
         None | Some(_) => Ok(new),
     }

@@ -104,7 +104,7 @@ pub(crate) enum Guard {
 
 const BACKUP_VERIFIED: &str = "the backup is read back and verified";
 const PODS_ENDED: &str = "all pods have ended";
-const DATA_IN_PLACE: &str = "every member has switched its data directory to the chosen data";
+const DATA_IN_PLACE: &str = "every member has switched its data directory to the backup's data";
 const HASHES_EQUAL: &str = "the etcd members answer, and their data hashes are equal";
 const API_AVAILABLE: &str = "the API is available";
 
@@ -133,7 +133,8 @@ const FORWARD: [Row; 13] = [
     row(Step::TryStore, "back up etcd, to try the store", PREPARING).until(BACKUP_VERIFIED).slow(),
     row(Step::CopyConfiguration,
         "copy Secrets, ConfigMaps and the definition of etcd to the destination", PREPARING)
-        .until("the operator there accepts a paused trial cluster, and a trial pod gets data").slow(),
+        .until("the destination's HyperShift operator accepts a paused test HostedCluster, and a test \
+            pod there can receive backup data").slow(),
     row(Step::AddBase, "give the backup to etcd on the destination", SENDING),
     row(Step::StartBase, "start etcd on the destination", SENDING).until(DATA_IN_PLACE).slow(),
     row(Step::RestartBase, "start etcd again, without the backup", SENDING)
@@ -142,7 +143,7 @@ const FORWARD: [Row; 13] = [
         &[SameDestination, NoTakeover, AsExpected, SourcePaused, Movable, BaseServes, SourceStopped])
         .until(PODS_ENDED),
     row(Step::SendTail, "send the last writes to the destination", STOPPING)
-        .until("both sides have the same keys").slow(),
+        .until("etcd has the same keys on the source and on the destination").slow(),
     row(Step::CopyMachines, "copy the machines, paused", FILLING).slow(),
     row(Step::StartCluster, "start the control plane on the destination",
         &[SameDestination, NoTakeover, NoLateWrites, SourcePaused, SourceStopped, AsExpected, Fit])
@@ -153,8 +154,9 @@ const FORWARD: [Row; 13] = [
     row(Step::StartPools, "let the destination look after the machines",
         &[SameDestination, NoTakeover, NoLateWrites, SourcePaused, SourceStopped, AsExpected,
           SignersKept, SourceUnpublished, NamesFollow, Fit])
-        .until("all Deployments run, the machines are the same, their nodes have found the \
-                destination, and it has a backup").slow(),
+        .until("the move no longer pauses the Machines and NodePools, all Deployments run, no Machine \
+            was replaced, the nodes send heartbeats to the destination, and the destination's etcd is \
+            backed up").slow(),
     row(Step::RemoveSource, "remove the cluster from the source",
         &[SameDestination, NoOtherCluster, NoLateWrites, SourcePaused, SourceStopped, AsExpected,
           SignersKept, SourceUnpublished, Fit]).slow(),
@@ -179,8 +181,8 @@ const FORWARD_WHOLE: [Row; 13] = {
         copy_machines,
         start_cluster,
         unpublish,
-        start_pools.until("all Deployments run, the machines are the same, and their nodes have \
-                           found the destination"),
+        start_pools.until("the move no longer pauses the Machines and NodePools, all Deployments run, \
+            no Machine was replaced, and the nodes send heartbeats to the destination"),
         remove_source,
     ]
 };
@@ -208,7 +210,10 @@ const START_CHECKS: Row = row(
     "let the source repair machines again",
     &[DestinationDown, AsExpected, RouteHolds, NamesFollow, Fit],
 )
-.until("the API has its names again, and all nodes have found the source");
+.until(
+    "the source publishes the API's host names again, the nodes send heartbeats to the source, and \
+    the undo no longer pauses the MachineHealthChecks",
+);
 const REMOVE_DESTINATION: Row = row(
     Step::RemoveDestination,
     "remove the cluster from the destination",

@@ -49,10 +49,10 @@ pub(crate) enum Guard {
 #[rustfmt::skip]
 pub(crate) const RECOVER: &[Row] = &[
     row(Step::CopyConfiguration, "create Secrets, ConfigMaps and the definition of etcd", &[NoCluster])
-        .until("a trial pod gets data, and answers this program").slow(),
+        .until("a test pod can receive backup data, and this program can connect to that pod").slow(),
     row(Step::AddScript, "give the backup to etcd", &[NoCluster]),
     row(Step::StartEtcd, "start etcd", &[NoCluster])
-        .until("every member has switched its data directory to the chosen data").slow(),
+        .until("every member has switched its data directory to the backup's data").slow(),
     row(Step::RemoveScript, "start etcd again, without the backup", &[NoCluster])
         .until("the etcd members answer, and their data hashes are equal").slow(),
     row(Step::CopyMachines, "create the machines, paused", &[NoCluster, SourceSilent]).slow(),

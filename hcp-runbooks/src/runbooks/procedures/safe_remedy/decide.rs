@@ -164,7 +164,8 @@ fn replace_volume(reader: SideReader<'_>, member: &str) -> Decision<Vec<Effect>>
     let set = etcd_set(reader)?;
     if !set.has_script || set.is_undone {
         return does_not_apply(
-            "no unfinished restore would write data to a new volume, and empty members could start an empty cluster",
+            "a new volume would stay empty, because no restore is in progress to fill it, and etcd \
+             members without data could start an empty cluster",
         );
     }
     let cause = placement::unplaced_members(reader)?.into_iter().find(|(name, _)| name == member);
@@ -193,7 +194,10 @@ fn renew_certificates(reader: SideReader<'_>) -> Decision<Vec<Effect>> {
         Vec::new()
     };
     if changes.is_empty() {
-        return does_not_apply("the CA in ConfigMap etcd-ca has signed the certificates of etcd");
+        return does_not_apply(
+            "the CA in ConfigMap etcd-ca has signed the certificates of etcd, so they \
+            do not need to be reissued",
+        );
     }
     workloads::no_claim_is_deleted(reader)?;
     match allows_stop(reader, StopScope::EtcdAndServers) {

@@ -70,7 +70,10 @@ fn mirrors(
 ) -> Decision {
     if old.operator.is_none() || new.operator.is_none() {
         let side = if new.operator.is_none() { "destination" } else { "source" };
-        let cause = format!("Deployment hypershift/operator of the {side} is not known");
+        let cause = format!(
+            "there is no information about Deployment hypershift/operator on the {side} \
+            management cluster"
+        );
         found.risks.push(Risk::NotChecked { what: FLAGS, cause });
     }
     let image = old.image_at(new, &etcd.image);

@@ -15,7 +15,8 @@ use crate::runbooks::rules::fitness::health;
 use crate::runbooks::rules::member_restore::etcd_set;
 
 /// The sign of writes in an etcd that cannot be asked.
-const API_WAS_STARTED: &str = "an API server was started, and etcd cannot tell what it wrote";
+const API_WAS_STARTED: &str = "an API server was started and may have written data, but etcd cannot be \
+    queried for these writes";
 
 /// The answer of an etcd to the question for new writes.
 #[derive(PartialEq)]
