@@ -112,14 +112,17 @@ fn choose(status: &ClusterStatus, wanted: &str) -> Result<(Vec<String>, String)>
             new.retain(|id| !status.acceptances.contains_key(id));
             Ok((if new.is_empty() { only.ids.clone() } else { new }, only.to_string()))
         }
-        (None, _) if is_id => {
-            Ok((vec![wanted.to_owned()], "the status does not show this problem now\n".to_owned()))
-        }
+        (None, _) if is_id => Ok((
+            vec![wanted.to_owned()],
+            "the cluster's status does not show this problem at the moment\n".to_owned(),
+        )),
         _ => {
             let ids = lines(all.filter_map(|problem| Some(format!("  {}", problem.ids.first()?))));
             let ids = if ids.is_empty() { "  none" } else { &ids };
-            Err(Exit::Refused
-                .because(format!("{wanted:?} does not name one problem; the cluster has:\n{ids}")))
+            Err(Exit::Refused.because(format!(
+                "{wanted:?} does not match exactly one problem; \
+                    use one of the cluster's problem ids:\n{ids}"
+            )))
         }
     }
 }

@@ -228,7 +228,8 @@ impl Save {
         let then =
             self.member.as_ref().map(|name| format!(", and save {name}")).unwrap_or_default();
         let plan = format!(
-            "Compare the members of {cluster}{then}. A temporary pod reads the volume of each member that is down."
+            "Compare the data of the etcd members of {cluster}{then}. A temporary pod reads the volume of each \
+             member that is down."
         );
         let json = serde_json::json!({ "cluster": cluster, "member": self.member });
         if !self.consent.ask(&management, plan, &json, output).await? {
@@ -248,7 +249,9 @@ impl Save {
         output.either(rows(from_ref(&backup)), &backup)?;
         let restore =
             ShellCommand::new("hcpctl restore").arg(cluster).flag("--backup", backup.id());
-        note(format!("next, with the --identity-file of the store if it is encrypted: {restore}"));
+        note(format!(
+            "next, to restore this backup (add --identity-file FILE if the backup is encrypted): {restore}"
+        ));
         Ok(())
     }
 }
@@ -281,7 +284,8 @@ async fn list(
         note(format!("the store has no backup of {cluster}"));
     } else if backups.is_empty() {
         note(
-            "no backup is usable; before you delete one, check your keys and this program's version",
+            "no backup is usable; before you delete one, check that you gave the right keys for the store, \
+             and that this hcpctl is not older than the version that wrote the backups",
         );
     }
     // The JSON is a list of backups, so the spans are beside it.
@@ -299,7 +303,11 @@ async fn list(
 /// cluster that has lost its backups.
 async fn require_cluster(kube: &Kube, cluster: &str) -> Result<()> {
     let id = kube.id(cluster)?;
-    let unchecked = || format!("the store has no backup of {id}, and the name cannot be checked");
+    let unchecked = || {
+        format!(
+            "the store has no backup of {id}, and hcpctl cannot check whether a HostedCluster with that name exists"
+        )
+    };
     let management = kube.connect().await.with_context(unchecked)?;
     let clusters = Api::<HostedCluster>::namespaced(management.impatient(), &id.namespace);
     let found = clusters.get_metadata_opt(&id.name).await.with_context(unchecked)?;
@@ -323,7 +331,10 @@ async fn name_gaps(management: &Connection, cluster: &str, is_whole: bool) {
             gaps.iter().filter(counts).for_each(|gap| note(format!("warning: {cluster}: {gap}")));
         }
         Err(error) => {
-            note(format!("warning: {cluster}: not checked for data outside etcd: {error:#}"));
+            note(format!(
+                "warning: {cluster}: could not check whether the cluster has data outside etcd, \
+                 which the backup would lack: {error:#}"
+            ));
         }
     }
 }
@@ -334,7 +345,10 @@ async fn take_any(client: &Client, name: &str, store: &BackupStore) -> Result<An
         let Err(error) = &member.status else { continue };
         let is_unchecked = error.kind == ProbeErrorKind::OutOfReach;
         let why = if is_unchecked { &error.message } else { error.kind.words() };
-        note(format!("warning: the data of {} are not compared: {why}", member.name));
+        note(format!(
+            "warning: the data of member {} are not compared with the other members' data: {why}",
+            member.name
+        ));
     }
     compare_settings(store, name).await;
     let backup = during("backing up", store.take(name, client)).await?;
@@ -348,8 +362,9 @@ fn warn_of_loss(backup: &Backup) {
     let accept = ShellCommand::new("hcpctl backup accept").arg(&backup.cluster);
     if backup.is_of_copy() {
         note(format!(
-            "warning: this etcd is a copy of {cluster}, so no restore chooses its backups by default; back it up under another name\n  \
-             hint: if this etcd is the production by now, run `{}`",
+            "warning: this etcd is a copy of {cluster} (a second cluster, restored beside the original), \
+             so no restore chooses its backups by default; back it up under another name\n  \
+             hint: if this etcd has become the production cluster, run `{}`",
             accept.flag("--backup", backup.id())
         ));
     } else if let Some(loss) = backup.open_loss() {

@@ -37,7 +37,8 @@ impl CleanUp {
             events
                 .unless_stopped("the clean-up", plan.run(reporter(&cluster, false)).await)
                 .await?;
-            let message = format!("the old copy on {} is removed", sides.source);
+            let message =
+                format!("the old copy of the hosted cluster on {} is removed", sides.source);
             events.write(Reason::CleanUpFinished, message).await;
         }
         let json = json!({ "cluster": cluster, "result": "finished" });

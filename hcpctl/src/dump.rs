@@ -96,7 +96,8 @@ impl Collect {
 fn emptiness(cluster: &Id, report: &Report) -> Error {
     let gaps = report.gaps.iter().take(SHOWN_GAPS);
     anyhow!(
-        "the dump has neither {cluster} nor its control plane, and is removed; check the name, and run `hcpctl doctor`\n{}",
+        "the dump has neither {cluster} nor its control plane, so the dump was deleted; check the cluster's name, \
+         and run `hcpctl doctor`\n{}",
         lines(gaps.map(|gap| format!("  not collected: {}: {}", gap.what, gap.why)))
     )
 }

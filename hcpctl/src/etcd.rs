@@ -108,7 +108,9 @@ impl Repair {
             place.check_unused()?;
             let client = self.endpoints.or_variables(false).connect(&place.credentials).await?;
             let client = client.ok_or_else(|| {
-                Exit::Usage.because("--member needs --endpoints with a member that still serves")
+                Exit::Usage.because(
+                    "--member needs --endpoints with the client URL of a member that still works",
+                )
             })?;
             let replacing = self.host.replace(&client, &self.directory, &self.consent, output);
             return Box::pin(replacing).await;
@@ -135,8 +137,10 @@ impl Repair {
             note(format!("warning: {obstacle}"));
         }
         let plan = format!(
-            "Repair the etcd of {subject}.\n{text}\n\nThe plan follows the state of the members. One that has failed for {:#} \
-             (--replace-after) is replaced\nif the others have a quorum, after a snapshot into {}.\nThat snapshot is not encrypted; delete it when etcd is healthy.",
+            "Repair the etcd of {subject}.\n{text}\n\nThe plan adapts when the members' state changes. \
+             A member that has failed for {:#} \
+             (--replace-after) is replaced\nif the other members have a quorum. Before that, \
+             a snapshot is saved in {}.\nThat snapshot is not encrypted; delete it when etcd is healthy.",
             SignedDuration::try_from(self.replace_after)?,
             self.directory.display()
         );
@@ -220,7 +224,8 @@ fn describe(Turn { diagnosis, plan, problem, .. }: &Turn, subject: &Subject) -> 
     let remark = problem.as_ref().map(|text| format!("\nproblem: {text}")).unwrap_or_default();
     let way_out = match subject {
         Subject::Hosted(cluster) if diagnosis.cluster == ClusterState::QuorumLost => format!(
-            "\nNo member is replaced without a quorum. If the others stay down, run `{}`.",
+            "\nNo member is replaced without a quorum. If the failed members stay down, \
+             make a backup from the members' volumes: run `{}`.",
             ShellCommand::new("hcpctl backup salvage").arg(cluster)
         ),
         _ => String::new(),

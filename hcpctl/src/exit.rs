@@ -19,7 +19,8 @@ use crate::output::note;
 pub(crate) const HELP: &str = "Exit codes: 0 done, 1 refused or needs attention, 2 wrong usage, \
                                3 failed or could not check, 130 interrupted";
 
-pub(crate) const RESUME: &str = "To resume, repeat the command that began the run; if that command has --anew but no --once, leave out --anew. To go back, add --undo";
+pub(crate) const RESUME: &str = "To resume, repeat the original command; if that command has --anew but no --once, \
+    leave out --anew. To go back, add --undo";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Exit {

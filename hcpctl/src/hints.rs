@@ -14,9 +14,10 @@ use crate::etcd::replace::{hints_for, replace_command};
 use crate::invocation;
 
 const ACCEPT_LOSS: &str = "to keep the present data instead, run `hcpctl backup accept <CLUSTER>`";
-const NAME_LOG: &str = "to name the directory of the log, add --wal-dir DIRECTORY";
+const NAME_LOG: &str = "to name the directory of the write-ahead log, add --wal-dir DIRECTORY";
 const SAVE_SURVIVOR: &str = "to make a backup of the surviving member, add --save-survivor";
-const IGNORE_SURVIVOR: &str = "to restore the older data, add --ignore-survivor";
+const IGNORE_SURVIVOR: &str =
+    "to restore the older data anyway, without the newer writes, add --ignore-survivor";
 
 /// Adds a line for each action that has a flag or a command.
 pub(crate) fn with_hints(message: impl fmt::Display, actions: &[NextAction]) -> String {
@@ -41,7 +42,7 @@ pub(crate) fn with_flags(flags: ShellCommand, replaced: &[&str]) -> String {
 pub(crate) fn restore_anew(backup: &str) -> String {
     let flags = ShellCommand::new("").flag("--backup", backup).arg("--anew");
     let advice = with_flags(flags, &["at", "backup", "anew", "save_survivor"]);
-    format!("{advice}; on hosts, choose that backup on all of them")
+    format!("{advice}; if you restore host by host, choose that backup on every host")
 }
 
 fn with_switches(flags: &str, replaced: &[&str]) -> String {
@@ -156,7 +157,7 @@ pub(crate) fn accept_branch(backup: &str) -> ShellCommand {
 }
 
 fn of_refusal(refusal: &RestoreRefusal) -> Vec<String> {
-    const NEW_RUN: &str = "on the other hosts, name the run that is then printed";
+    const NEW_RUN: &str = "on the other hosts, add --run with the new run id that is then printed";
     let hint = match refusal {
         RestoreRefusal::Survivor { follows_older_restore, .. } => {
             let mut hints = vec![SAVE_SURVIVOR.to_owned(), IGNORE_SURVIVOR.to_owned()];
@@ -178,17 +179,21 @@ fn of_refusal(refusal: &RestoreRefusal) -> Vec<String> {
         }
         RestoreRefusal::TwoBranches { original, copy, .. } => {
             return vec![
-                format!("if the original is the production, run `{}`", accept_branch(original)),
-                format!("if the copy is the production, run `{}`", accept_branch(copy)),
+                format!(
+                    "if the original is the production cluster, run `{}`",
+                    accept_branch(original)
+                ),
+                format!("if the copy is the production cluster, run `{}`", accept_branch(copy)),
             ];
         }
         RestoreRefusal::BranchUnknown { .. } => {
-            "with a backup of the production, run `hcpctl backup accept <CLUSTER> --backup <ID>`"
+            "with the id of a backup of the production cluster, run `hcpctl backup accept <CLUSTER> --backup <ID>`"
                 .to_owned()
         }
         RestoreRefusal::IntactSnapshot { .. } => {
             return vec![
-                "to keep its data, decrypt it with age if needed, and run `hcpctl backup import <CLUSTER> <FILE> --time <TIME>`".to_owned(),
+                "to keep the snapshot's data, decrypt the file with the age tool if it is encrypted, \
+                 and run `hcpctl backup import <CLUSTER> <FILE> --time <TIME>`".to_owned(),
                 "to delete it, add --even-if-intact".to_owned(),
             ];
         }
@@ -212,12 +217,12 @@ fn of_refusal(refusal: &RestoreRefusal) -> Vec<String> {
         | RestoreRefusal::DataChanged { .. }
         | RestoreRefusal::RestoredEarlier { .. }
         | RestoreRefusal::TooLate { .. } => {
-            "to start a new restore, add --anew; on hosts, do so on all of them".to_owned()
+            "to start a new restore, add --anew; if you restore host by host, add it on every host".to_owned()
         }
         RestoreRefusal::UnknownMember { .. } => {
             "to list all members, add --initial-cluster NAME=PEER-URL,…".to_owned()
         }
-        RestoreRefusal::UnknownOwner { .. } => "to name the user, add --owner USER".to_owned(),
+        RestoreRefusal::UnknownOwner { .. } => "to name the user that runs etcd, add --owner USER".to_owned(),
         _ => return Vec::new(),
     };
     vec![hint]
@@ -240,7 +245,7 @@ fn replacing_hint(action: NextAction) -> Option<String> {
             with_flags(with_value("--anew --backup", "ID"), &["at", "backup", "anew", "undo"])
         ),
         NextAction::GiveUpDestination => format!(
-            "to give up the destination, {}",
+            "to undo the move and lose all writes on the destination, {}",
             with_switches("--undo --give-up-destination", &["undo", "max_outage", "abandon_undo"])
         ),
         NextAction::AbandonUndo => format!(
@@ -254,15 +259,22 @@ fn replacing_hint(action: NextAction) -> Option<String> {
 fn hint(action: NextAction) -> Option<String> {
     let hint = match action {
         NextAction::Wait => return None,
-        NextAction::Undo => "to undo the run, add --undo",
-        NextAction::Salvage => "to save the newest member, run `hcpctl backup salvage <CLUSTER>`",
-        NextAction::SkipTrial => "to skip the trial, add --skip-trial",
+        NextAction::Undo => "to undo the unfinished restore, move or recovery, add --undo",
+        NextAction::Salvage => {
+            "to make a backup from the volume of the etcd member with the newest data, \
+             run `hcpctl backup salvage <CLUSTER>`"
+        }
+        NextAction::SkipTrial => {
+            "to skip the trial (the rehearsal with a temporary pod or cluster), add --skip-trial"
+        }
         NextAction::StopGracefully => "to keep the audit events, add --graceful-stop",
         NextAction::GiveStoreCa => "to give the CA of the store, add --ca-file FILE",
         NextAction::DeliverThroughApiServer => {
             "to send the backup through the API server, add --delivery api-server"
         }
-        NextAction::GiveUpSource => "to give up the source, add --give-up-source",
+        NextAction::GiveUpSource => {
+            "to continue the move and lose the new writes on the source, add --give-up-source"
+        }
         NextAction::ExpectNodes => "to expect fewer nodes, add --expect-nodes POOL=NUMBER",
         NextAction::LeaveSilentNodes => {
             "to continue without the missing nodes, add --leave-silent-nodes"
@@ -276,24 +288,31 @@ fn hint(action: NextAction) -> Option<String> {
         NextAction::SkipDnsRestart => "to leave external DNS alone, add --skip-dns-restart",
         NextAction::MapImage => "to choose another mirror, add --map-image OLD=NEW",
         NextAction::NameRecoveredRelease => {
-            "to name the release of one cluster, add --release IMAGE"
+            "to name the release image for a single recovered cluster, add --release IMAGE"
         }
         NextAction::CleanUp => {
-            "to remove a twin, run `hcpctl clean-up <CLUSTER> --context <CONTEXT of the twin> --to-context <CONTEXT of the cluster that stays>`"
+            "to remove a twin (a second HostedCluster with the same infraID), \
+             run `hcpctl clean-up <CLUSTER> --context <CONTEXT of the twin> \
+             --to-context <CONTEXT of the cluster that stays>`"
         }
         NextAction::NameSite => "to name the lost management cluster, add --site ID",
-        NextAction::GiveHub => "to name the hub, add --hub-context CONTEXT",
-        NextAction::GiveRecipients => "to give the public keys, add --recipients-file FILE",
-        NextAction::GiveIdentity => "to give the private key, add --identity-file FILE",
+        NextAction::GiveHub => "to name the MCE or ACM hub cluster, add --hub-context CONTEXT",
+        NextAction::GiveRecipients => {
+            "to give the public age keys that encrypt the backups, add --recipients-file FILE"
+        }
+        NextAction::GiveIdentity => {
+            "to give the private age key that decrypts the backups, add --identity-file FILE"
+        }
         NextAction::GiveSigningKey => "to give the signing key, add --signing-key-file FILE",
         NextAction::LogInAgain => "log in again, and repeat the command",
         NextAction::NameSavedKey
             if invocation::has_any(&["endpoints", "statefulset", "member"]) =>
         {
-            "to name a saved key, add --saved-key NAME"
+            "if you have saved the encryption-at-rest key elsewhere, add --saved-key NAME"
         }
         NextAction::NameSavedKey => {
-            "to name a saved key, add --saved-key NAME; for a hosted cluster, `backup take --whole` saves the key with the backup"
+            "if you have saved the encryption-at-rest key elsewhere, add --saved-key NAME; for a hosted cluster, \
+             `backup take --whole` saves the key with the backup"
         }
         NextAction::NamePrograms => {
             "to name the directory of etcd and etcdutl, add --programs DIRECTORY"
@@ -303,14 +322,15 @@ fn hint(action: NextAction) -> Option<String> {
         NextAction::AcceptRisk => "to accept a risk, add --accept-risk NAME",
         NextAction::NameRelease => "to name an intermediate release, add --via VERSION=IMAGE",
         NextAction::NamePrefix => {
-            "to name the prefix, add --etcd-prefix /PREFIX; for a plain key, use `backup get` with --etcd-key KEY"
+            "to name the API server's key prefix in etcd, add --etcd-prefix /PREFIX; \
+             for a key that is not a Kubernetes object, use `backup get` with --etcd-key KEY"
         }
         NextAction::ShowSecrets => "to show the values of Secrets, add --show-secrets",
         NextAction::GiveEncryptionKey | NextAction::SupplyKey => {
             "to give the encryption key, add --key-file FILE"
         }
         NextAction::GiveHostedCluster => {
-            "to collect from the hosted cluster too, add --hosted, or its --hosted-kubeconfig FILE"
+            "to collect from the hosted cluster too, add --hosted, or give its kubeconfig with --hosted-kubeconfig FILE"
         }
         NextAction::InspectEtcd => "run `hcpctl etcd status <CLUSTER>`",
         NextAction::RepairEtcd => "run `hcpctl etcd repair <CLUSTER>`",

@@ -134,7 +134,8 @@ impl Get {
         let (_, value) = value.with_context(|| {
             let history = ShellCommand::new("hcpctl backup history").placeholder(CLUSTER);
             let history = history.flag("--key-prefix", key);
-            format!("these data have no key {key:?}; to find an earlier moment, run `{history}`")
+            format!("the chosen backup or point in time has no key {key:?}; to find out when the key existed, \
+                run `{history}`")
         })?;
         print_bytes(&value)
     }
@@ -146,7 +147,8 @@ fn print_namespace(namespace: &Namespace, output: Output) -> Result<()> {
     }
     let (count, left_out) = (namespace.objects.len(), namespace.left_out.len());
     note(format!(
-        "Objects: {count}. Left out, and named in the YAML: {left_out}. Volumes, CRDs and other objects of the whole cluster are not included."
+        "Objects: {count}. Objects left out (the YAML lists their names): {left_out}. Volumes, \
+         CRDs and other cluster-scoped objects are not included."
     ));
     let items: Vec<_> = namespace.objects.iter().map(|object| &object.content).collect();
     output.document(
@@ -180,10 +182,14 @@ impl History {
                 let search = before_deletion(&store, &self.cluster, prefix, &changes.list);
                 match during("folding", Box::pin(search)).await {
                     Ok(Some(revision)) => {
-                        format!("For the state before its deletion began, use --at {revision}.")
+                        format!(
+                            "For the state before the namespace's deletion began, use --at {revision}."
+                        )
                     }
                     Ok(None) => before_line(last.revision),
-                    Err(error) => format!("warning: not checked when a deletion began: {error}"),
+                    Err(error) => format!(
+                        "warning: could not find out when a deletion of the namespace began: {error}"
+                    ),
                 }
             }
             Some(last) => before_line(last.revision),
@@ -207,7 +213,7 @@ fn show_changes<K: std::fmt::Display + serde::Serialize>(
 }
 
 fn before_line(revision: u64) -> String {
-    format!("For the state before the last line, use --at {}.", revision - 1)
+    format!("For the state before the last listed write, use --at {}.", revision - 1)
 }
 
 impl Diff {

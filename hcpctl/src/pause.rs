@@ -80,8 +80,10 @@ impl Pause {
         let evidence =
             lines(proof.evidence().iter().map(|row| format!("  {}: {}", row.object, row.says)));
         if proof.provider_runs() {
-            let text =
-                format!("the machine provider of {target} still runs; these parts are paused:");
+            let text = format!(
+                "the machine provider of {target} (Deployment capi-provider) may still be running; \
+                 only these parts are paused:"
+            );
             return Answer::new(format!("{text}\n{evidence}"), &proof, Exit::Refused);
         }
         Answer::new(format!("{target} is paused:\n{evidence}"), &proof, Exit::Done)
@@ -110,7 +112,8 @@ impl Unpause {
             note(format!("the pause of {target} has ended"));
         } else {
             note(format!(
-                "error: a pause of somebody else remains on {target}; name its --owner, or remove spec.pausedUntil if it was set by hand"
+                "error: {target} is still paused by somebody else; to end that pause, \
+                 run this command with that pause's owner as --owner, or remove spec.pausedUntil if it was set by hand"
             ));
         }
         let written = unpaused.written.iter().map(|object| format!("released {object}"));
@@ -147,7 +150,7 @@ impl Shared {
                 self.warn_of_pause(id, &marker.owner);
             }
             if let Some(owner) = hcp::GitOps::of_spec(&found.metadata) {
-                note(format!("warning: {owner} owns {id}, and may set spec.pausedUntil back"));
+                note(format!("warning: {owner} manages {id}, and may revert spec.pausedUntil"));
             }
             let mut target = Target::new(&id.namespace, &id.name);
             target.uid = found.metadata.uid;
@@ -174,7 +177,9 @@ impl Shared {
         }
         if is_runbook(owner) {
             note(format!(
-                "warning: a restore, move or recovery of {cluster} has not finished, and needs its pause. Repeat its command, with --undo to go back."
+                "warning: a restore, move or recovery of {cluster} has not finished, \
+                 and needs the cluster to stay paused. Repeat its command to finish it, \
+                 or add --undo to that command to go back."
             ));
         }
     }

@@ -282,7 +282,7 @@ impl Shared {
         };
         let result = match planned {
             Planned::Ended(result) => {
-                note(format!("this {runbook} has ended earlier, so nothing is done now"));
+                note(format!("this {runbook} has already ended, so there is nothing to do"));
                 *result
             }
             Planned::Ready(plan) => {
@@ -317,7 +317,8 @@ impl Shared {
                         // The API server may be the reason for the signal.
                         let stopped = tokio::time::timeout(STOP_TIMEOUT, running.stop()).await;
                         if !matches!(stopped, Ok(Ok(()))) {
-                            note("the Lease was not released, so the next run waits 30 seconds");
+                            note("the Lease that locks this operation was not released, \
+                                so the next attempt waits 30 seconds");
                         }
                         return Err(interrupted());
                     }
@@ -352,7 +353,7 @@ impl Shared {
     ) -> Result<Exit> {
         if result.is_undone && !self.undo {
             let message = format!(
-                "the {runbook} with this key was undone; for a new one, give --once another key"
+                "the {runbook} with this --once key was undone; to start a new {runbook}, give --once another key"
             );
             return Err(Exit::Refused.because(message));
         }
@@ -420,7 +421,8 @@ pub(crate) fn reporter(
 ) -> impl FnMut(&Progress<'_>) + Send + use<> {
     if is_continued {
         note(
-            "this run has begun earlier; checking for up to 30 seconds whether its process still works on it",
+            "this operation was started earlier; checking for up to 30 seconds whether another process is still \
+             running it",
         );
     }
     let mut bar = Bar::new(cluster);

@@ -59,7 +59,10 @@ impl Status {
             return of_dump(&files, self.not_checked, output);
         }
         if self.cluster.as_ref().is_some_and(|name| Path::new(name).join("namespaces").is_dir()) {
-            note("this is read as the name of a cluster; for the dump in that folder, add -f");
+            note(
+                "the argument is read as the name of a cluster; to read the dump in the folder of that name, \
+                 put -f before it",
+            );
         }
         let mut query = StatusQuery::default();
         (query.namespace, query.name) = match self.cluster {
@@ -104,7 +107,8 @@ impl Status {
 fn without_login(error: anyhow::Error) -> anyhow::Error {
     if matches!(error.downcast_ref(), Some(hcp::LoginError::Missing(_))) {
         return anyhow!(
-            "there is no usable kubeconfig; log in to the management cluster, or add --kubeconfig FILE; to judge a dump, add -f PATH"
+            "there is no usable kubeconfig; log in to the management cluster, or add --kubeconfig FILE; \
+             to read a dump instead, add -f PATH"
         );
     }
     error
@@ -160,7 +164,9 @@ fn of_dump(files: &DumpFiles, lists_gaps: bool, output: Output) -> Result<Exit> 
     }
     let mut gaps = fleet.clusters.iter().flat_map(|cluster| &cluster.not_checked);
     if gaps.any(|gap| gap.part == Part::Deadlines) {
-        note("hint: to give the time of the files, add --at TIME, or --at now");
+        note(
+            "hint: to give the time at which the files were collected, add --at TIME, or --at now",
+        );
     }
 
     Ok(exit(&fleet))

@@ -234,7 +234,7 @@ pub(crate) async fn compare_settings(store: &BackupStore, cluster: &str) {
         }
         Err(error) => {
             note(format!(
-                "warning: {cluster}: not checked if other backups are encrypted: {error}"
+                "warning: {cluster}: could not check whether the existing backups are encrypted: {error}"
             ));
         }
     }
@@ -246,7 +246,8 @@ async fn newest(store: &BackupStore, cluster: &str) -> Result<Option<Backup>> {
     let Some(backup) = listing.newest()? else { return Ok(None) };
     if let Some(copy) = listing.backups.iter().find(|it| it.is_of_copy() && it.time > backup.time) {
         note(format!(
-            "warning: this uses the backup {} of the original; a copy of that etcd has the newer backup {}",
+            "warning: this uses the backup {} of the original etcd; a copy of that etcd (a second cluster, \
+             restored beside the original) has the newer backup {}",
             backup.id(),
             copy.id()
         ));
@@ -254,7 +255,8 @@ async fn newest(store: &BackupStore, cluster: &str) -> Result<Option<Backup>> {
     let spans = store.recorded(cluster, &listing.backups).await?.spans;
     if let Some(span) = spans.first().filter(|span| span.last_revision > backup.revision) {
         note(format!(
-            "note: this uses the backup {} with revision {}; changes are recorded up to revision {}; for those, add --at latest, or run `{}`",
+            "note: this uses the backup {} with revision {}; changes are recorded up to revision {}; \
+             to include those changes, add --at latest, or make a backup from them: run `{}`",
             backup.id(),
             backup.revision,
             span.last_revision,

@@ -25,8 +25,8 @@ use crate::output::{Output, lines, note};
 use crate::progress::{Bar, fitted};
 use crate::store::{Store, compare_settings};
 
-pub(crate) const CONTINUE: &str =
-    "rollouts that have begun go on; for the other steps, run the same command again";
+pub(crate) const CONTINUE: &str = "rollouts that have already started continue; for the remaining upgrade steps, \
+    run the same command again";
 
 #[derive(clap::Subcommand)]
 pub(crate) enum Command {

@@ -46,9 +46,13 @@ impl Prune {
         match store.recorded(&cluster, &backups).await {
             Ok(recorded) if recorded.spans.is_empty() => {}
             Ok(_) => note(format!(
-                "note: only a running recorder deletes recorded changes; if you have stopped recording, delete {cluster}/changes/ in the store"
+                "note: this command does not delete the changes that continuous backup has recorded; \
+                 only a running recorder deletes them; if you have stopped recording, \
+                 delete {cluster}/changes/ in the store"
             )),
-            Err(error) => note(format!("warning: not checked for recorded changes: {error}")),
+            Err(error) => note(format!(
+                "warning: could not check whether the store has changes recorded by continuous backup: {error}"
+            )),
         }
         let expired =
             during("reading the newest backup", store.expired(&cluster, &retention)).await?;
@@ -79,13 +83,15 @@ impl Accept {
         {
             Some(newest) => {
                 format!(
-                    "This backup becomes the default, and the last good backup is kept:\n{newest}"
+                    "The last backup from before the loss is kept, but this backup becomes the default for \
+                     restores:\n{newest}"
                 )
             }
-            None => "No backup was taken after a loss of data.".to_owned(),
+            None => "The newest backup shows no loss of data that needs to be accepted.".to_owned(),
         };
         let plan = format!(
-            "Accept the present data and members of {cluster}, also for a running `etcd protect`.\n{effect}"
+            "Accept the present data and members of {cluster} as correct. This also applies to a running \
+             `etcd protect`.\n{effect}"
         );
         let json = json!({ "cluster": cluster, "loss": loss });
         if self.consent.agree(plan, &json, output).await? {
@@ -107,10 +113,13 @@ impl Accept {
         let found = backups.iter().find(|backup| backup.id() == id && backup.imported.is_none());
         let backup = found.with_context(|| {
             let list = list_command(&self.cluster);
-            format!("the store has no backup {id:?} of a running etcd; see `{list}`")
+            format!("the store has no backup {id:?} that was taken from a running etcd (imported backups do not \
+                count); see `{list}`")
         })?;
         let plan = format!(
-            "Declare that the etcd of this backup is the production. Restores then choose its data, and any other etcd with this name counts as a copy:\n{backup}"
+            "Declare that this backup was taken from the production etcd cluster. \
+             Restores then choose that cluster's data, and any other etcd that is backed up under this name counts \
+             as a copy:\n{backup}"
         );
         let json = json!({ "cluster": backup.cluster, "cluster_id": backup.cluster_id });
         if self.consent.agree(plan, &json, output).await? {

@@ -114,7 +114,8 @@ impl Export {
         let (store, backup) = self.store.backup(&name, self.backup.as_deref(), self.at).await?;
         if backup.has_attachment() {
             note(
-                "note: the snapshot has only etcd; the objects and keys of this whole backup are not exported",
+                "note: only the etcd snapshot is exported, not the Kubernetes objects and keys that this whole \
+                 backup also contains",
             );
         }
         if let Some(valid) = self.presign {

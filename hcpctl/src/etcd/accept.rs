@@ -38,7 +38,8 @@ impl Accept {
             return Ok(Exit::Done);
         }
         if diagnosis.is_unverified() {
-            let problem = "it is unknown whether there is anything to accept";
+            let problem = "the health of etcd could not be fully verified, so it is unknown whether there is \
+                anything to accept";
             return Err(Exit::Failed.because(format!("{problem}\n{diagnosis}")));
         }
         let Some(id) = diagnosis.cluster_id.filter(|_| diagnosis.is_quorum_proved()) else {
@@ -48,8 +49,10 @@ impl Accept {
         let kept = members(&diagnosis, true);
         let given_up = members(&diagnosis, false);
         let plan = format!(
-            "Accept cluster {id} as the etcd of {subject}, whatever it has held before.\n{diagnosis}\n\
-             {}\nTheir data count as right: {}\nThe next repair replaces these at once, and sets their data aside: {}",
+            "Accept cluster {id} as the etcd of {subject}, even if it lacks data that this etcd had \
+             before.\n{diagnosis}\n\
+             {}\nMembers whose data count as correct: {}\nMembers that the next repair replaces at once, \
+             setting their data aside: {}",
             turn.plan,
             list(&kept),
             list(&given_up),

@@ -68,7 +68,7 @@ impl Maintain {
         let steps = if turn.diagnosis.alarms.is_empty() {
             "Members with much free space are defragmented, one after the other."
         } else {
-            "The history of all keys is removed for good; their current values stay. Then the \
+            "Compaction permanently removes the history of all keys; their current values stay. Then the \
              members are\ndefragmented, one after the other, and the alarm is disarmed."
         };
         let plan = format!(

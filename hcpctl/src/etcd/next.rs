@@ -52,9 +52,10 @@ impl Subject {
             Reason::StoresDiffer
             | Reason::HistoryLost { .. }
             | Reason::HoldsMore { .. }
-            | Reason::NeverSeen { .. } => {
-                (", only if the serving members have the right data", "accept")
-            }
+            | Reason::NeverSeen { .. } => (
+                ", only if the members that now answer clients have the data that you want to keep",
+                "accept",
+            ),
             Reason::ClusterNotHealthy { .. } => ("", "repair"),
             _ => return None,
         };

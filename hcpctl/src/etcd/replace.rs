@@ -78,7 +78,8 @@ impl OnHost {
         let outcome = Box::pin(plan.run(&CancellationToken::new(), watch)).await?;
         if is_voter && !matches!(outcome, Outcome::Healthy(_)) {
             note(format!(
-                "{name} is replaced, and serves as a voter; but the cluster is not proved to be healthy"
+                "{name} is replaced, and is a healthy voting member; but the health of the whole cluster could not \
+                 be confirmed"
             ));
         }
         let hints = match &outcome {
@@ -106,7 +107,8 @@ pub(crate) fn hints_for(reasons: &[Reason]) -> Vec<String> {
             Reason::HistoryLost { .. } | Reason::HoldsMore { .. } | Reason::NeverSeen { .. } => {
                 let accept = with_flags(ShellCommand::new("--accept-cluster"), &[]);
                 format!(
-                    "only if the serving members have the right data, {accept}; the old data are kept"
+                    "only if the members that now answer clients have the data that you want to keep, {accept}; \
+                     the replaced member's old data are kept"
                 )
             }
             Reason::NoSupervisor { member } => {

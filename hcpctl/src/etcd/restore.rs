@@ -130,7 +130,8 @@ impl Restore {
             }
         } else if let Some(member) = restored.missing.first() {
             note(format!(
-                "next, on the host of {member}: {}\n  hint: if that host has another copy of the store, also add --run {}",
+                "next, on the host of {member}: {}\n  hint: if that host uses a separate copy of the backup store, \
+                 also add --run {}",
                 self.on_host_of(member, &[]),
                 restored.run
             ));
@@ -256,7 +257,7 @@ impl Restore {
         output: Output,
     ) -> Result<Exit> {
         let plan = format!(
-            "Make a backup of the surviving member, as {}. Nothing is restored yet.",
+            "Make a backup of the surviving member, under the name {} in the store. Nothing is restored yet.",
             self.name
         );
         if self.consent.agree(plan, &json!({ "save_survivor": true }), output).await? {

@@ -86,7 +86,8 @@ async fn supervised(etcd: &HostedEtcd, subject: &Subject) -> Result<Answer> {
 }
 
 fn ways_out(restore: &UnfinishedRestore, subject: &Subject) -> String {
-    let resume = "next, unless that restore still runs: repeat its command without --anew, such as `hcpctl etcd restore <NAME in the store>`";
+    let resume = "next, unless that restore is still running: repeat the restore command without --anew, \
+        such as `hcpctl etcd restore <NAME in the store>`";
     if !restore.can_be_cancelled {
         return resume.to_owned();
     }

@@ -116,7 +116,9 @@ impl Place {
         let etcd = HostedEtcd::of_stateful_set(&management.client, &config).await;
         if let Err(error @ KubeError::NeedsCertificates { .. }) = &etcd {
             return Err(Exit::Usage.because(format!(
-                "{error}\n  hint: add --tls-secret, or --cacert with --cert and --key\n  hint: if only a script or a file sets plain HTTP, use --endpoints"
+                "{error}\n  hint: add --tls-secret, or --cacert with --cert and --key\n  \
+                 hint: if etcd does use plain HTTP, set in a start script or a configuration file, \
+                 use --endpoints instead of --statefulset"
             )));
         }
         let etcd = etcd.with_context(|| format!("cannot use the etcd of {set} on {management}"))?;

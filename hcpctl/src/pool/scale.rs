@@ -96,8 +96,11 @@ impl Scale {
         };
         let is_endless =
             plan.pools.iter().any(|pool| pool.cautions.contains(&Caution::NoDrainTimeout));
-        let hint =
-            if is_endless { "  hint: to limit the drains, add --drain-timeout 5m\n" } else { "" };
+        let hint = if is_endless {
+            "  hint: to set a timeout for node drains, add --drain-timeout 5m\n"
+        } else {
+            ""
+        };
         format!("{plan}{hint}{effect}")
     }
 
@@ -128,11 +131,14 @@ async fn wait(
     }
     events.stopped("the wait for the node pools").await;
     let remedy = if report.pools.iter().any(|pool| pool.standing == Standing::Overruled) {
-        "if a tool has reverted the size, change the size in that tool's source, because another run would replace the nodes again"
+        "if a GitOps tool has reverted the size, change the size in that tool's source repository, \
+         because running this command again would replace the nodes again"
     } else {
         "to keep waiting, run the command again"
     };
-    note(format!("error: not all pools are proved to have their size; {remedy}"));
+    note(format!(
+        "error: could not confirm that all pools have reached the requested size; {remedy}"
+    ));
     let mut standings = report.pools.iter().map(|pool| &pool.standing);
     let is_unchecked =
         standings.any(|own| matches!(own, Standing::Unread { .. } | Standing::NoMachines));

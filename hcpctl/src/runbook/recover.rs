@@ -75,7 +75,9 @@ impl Recover {
             ended = Box::pin(self.run_all(&runs, kube, output)) => return ended,
         }
         if !matches!(tokio::time::timeout(STOP_TIMEOUT, runs.stop()).await, Ok(Ok(()))) {
-            note("a Lease was not released, so the next run waits 30 seconds");
+            note(
+                "a Lease that locks a recovery was not released, so the next attempt waits 30 seconds",
+            );
         }
         Err(Exit::Interrupted.because("interrupted; to resume, run the same command again"))
     }
@@ -141,7 +143,9 @@ fn plan_text(readiness: &Readiness) -> String {
     let text = with_hints(format!("{readiness:#}"), &actions);
     let is_of_one = |name: &&str| text.contains(&format!("add --{}", name.replace('_', "-")));
     match OF_ONE.into_iter().find(is_of_one) {
-        Some(flag) => format!("{text}\n  hint: for --{flag}, name one cluster in place of --all"),
+        Some(flag) => format!(
+            "{text}\n  hint: --{flag} works only for a single cluster; name one cluster in place of --all"
+        ),
         None => text,
     }
 }
@@ -157,7 +161,7 @@ fn show_ends(ends: &BTreeMap<String, RunStatus>, output: Output) -> Result<Exit>
     });
     let good = ends.values().filter(has_succeeded).count();
     let sum = match ends.len() {
-        0 => "all clusters already run at this site".to_owned(),
+        0 => "all clusters already run on this management cluster".to_owned(),
         all if all == good => format!("{good} of {all} clusters are recovered"),
         all => format!(
             "{good} of {all} clusters are recovered; repeat the command, or recover the others by name"

@@ -181,7 +181,7 @@ impl Goal {
                 GraphSource::Files(files.iter().map(|file| file.as_str().into()).collect()),
             )),
             [url] => Ok(Some(service(url))),
-            _ => Err(Exit::Usage.because("--graph takes one URL, or only files")),
+            _ => Err(Exit::Usage.because("--graph takes either one URL, or one or more files")),
         }
     }
 }
@@ -218,6 +218,8 @@ fn label(text: &str) -> Result<(String, String), &'static str> {
 }
 
 fn release(text: &str) -> Result<Release, String> {
-    let (version, image) = text.split_once('=').ok_or("write the version, =, and its image")?;
+    let (version, image) = text
+        .split_once('=')
+        .ok_or("write VERSION=IMAGE: a release version and its release image")?;
     Release::new(version, image).map_err(|error| error.to_string())
 }
