@@ -400,7 +400,7 @@ fn a_rollout_that_waits_says_for_which_node() {
     let waits = plan(&Strategy::new(Update::OnDelete), 1, vec![node("a", "old", true)]);
     assert_eq!(
         waits.findings[0].to_string(),
-        "notice waits-for: a stays until a person deletes it; delete its machine when the node may be replaced, or set `update: {rolling: {maxSurge: 0, maxUnavailable: 1}}` in the annotation hcp-nodepool/strategy"
+        "notice waits-for: a stays until a person deletes it; delete the node's Machine when you want the node replaced, or set `update: {rolling: {maxSurge: 0, maxUnavailable: 1}}` in the annotation hcp-nodepool/strategy"
     );
 }
 
@@ -486,7 +486,7 @@ fn the_strategy_of_a_pool_comes_from_its_spec_and_its_annotation() {
     }
     for zero in ["deadline: 0s", "repairAfter: 0s"] {
         let wrong = strategy(zero).unwrap_err().to_string();
-        assert!(wrong.contains("a time of 0s is over before"), "{wrong}");
+        assert!(wrong.contains("`repairAfter` of 0s expires before"), "{wrong}");
     }
     let error = strategy("{soack: 10m}").unwrap_err().to_string();
     assert!(

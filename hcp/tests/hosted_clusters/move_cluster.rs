@@ -253,7 +253,9 @@ impl World {
         };
         set_release("False").await;
         let refused = self.undo().await;
-        assert!(refused.unwrap_err().to_string().contains("no operator starts"));
+        assert!(
+            refused.unwrap_err().to_string().contains("operator would not start the control plane")
+        );
         set_release("True").await;
         let clusters = self.destination.operator.api("HostedCluster");
         // The paused source does not learn a new key from its spec.
@@ -319,7 +321,7 @@ impl World {
         let output = tokio::task::spawn_blocking(move || shell.output().unwrap()).await.unwrap();
         let pools = self.destination.operator.api("NodePool");
         assert!(output.status.success() && pools.get("workers").await.is_ok(), "{output:?}");
-        assert!(undo().await.unwrap_err().to_string().contains("over on the destination"));
+        assert!(undo().await.unwrap_err().to_string().contains("outside of this move"));
         clusters.delete("prod", &DeleteParams::default()).await.unwrap();
         lease.metadata.resource_version = None;
         leases.create(&PostParams::default(), &lease).await.unwrap();
@@ -420,7 +422,7 @@ impl World {
         let patch = json!({ "metadata": { "ownerReferences": [owner] }, "stringData": { "key": "ssh-key" } });
         secrets.patch("ssh-key", &PatchParams::default(), &Patch::Merge(patch)).await.unwrap();
         let refused = self.plan(&source, &destination).await.unwrap_err().to_string();
-        assert!(refused.contains("deleted with HostedCluster neighbour"), "{refused}");
+        assert!(refused.contains("with its owner HostedCluster neighbour"), "{refused}");
         secrets.delete("ssh-key", &DeleteParams::default()).await.unwrap();
     }
 
@@ -603,7 +605,7 @@ impl World {
         let machines = self.source.machines();
         machines.create(&PostParams::default(), &from_value(machine).unwrap()).await.unwrap();
         let refused = self.plan(&source, &destination).await.unwrap().run(|_| {}).await;
-        assert!(refused.unwrap_err().to_string().contains("only the source knows Machine"));
+        assert!(refused.unwrap_err().to_string().contains("/late exists only on the source"));
         machines.delete("late", &DeleteParams::default()).await.unwrap();
         self.waits_for_heartbeats().await;
         // A paused pool still reports its nodes, whatever has happened to them.
@@ -1074,7 +1076,7 @@ async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
         world.killed_at("copy the machines, paused", true).await;
         new.delete("sa-signing-key", &DeleteParams::default()).await.unwrap();
         world.killed_at("start the control plane on the destination", true).await;
-        world.warns_without_the_record("both sides have").await;
+        world.warns_without_the_record("both management clusters have").await;
         // Later, the operator would replace a lost key.
         refuses_new_key(&new, "destination").await;
         break_routes(&world.destination).await;
@@ -1099,7 +1101,7 @@ async fn an_emptied_destination_does_not_replace_the_data_of_the_source() {
         machines.create(&PostParams::default(), &from_value(machine).unwrap()).await.unwrap();
         machines.delete("new", &DeleteParams::default()).await.unwrap();
         let refused = world.undo_with(give_up_destination()).await.unwrap_err().to_string();
-        assert!(refused.contains("knows Machine clusters-prod/new"), "{refused}");
+        assert!(refused.contains("Machine clusters-prod/new exists only"), "{refused}");
         let services = world.destination.objects("v1", "Service");
         assert!(services.get_opt("kube-apiserver").await.unwrap().is_none(), "DNS cannot go back");
     };
@@ -1232,7 +1234,7 @@ async fn a_move_goes_on_if_the_cluster_is_deleted_or_the_way_back_is_abandoned()
         let mut lease = leases.get("hcp-runbook").await.unwrap();
         leases.delete("hcp-runbook", &DeleteParams::default()).await.unwrap();
         for refused in [plan().await.run(|_| {}).await, world.undo().await] {
-            assert!(refused.unwrap_err().to_string().contains("over on the destination"));
+            assert!(refused.unwrap_err().to_string().contains("outside of this move"));
         }
         lease.metadata.resource_version = None;
         leases.create(&PostParams::default(), &lease).await.unwrap();

@@ -146,7 +146,10 @@ async fn a_cluster_is_rebuilt_from_a_scheduled_backup_and_names_the_nodes_that_h
             .await
             .assert_snapshot("recovery-has-no-undo");
         let recovered = ctl.json(&format!("{RECOVER} --leave-silent-nodes --yes")).await;
-        assert_eq!(ctl.ends(&all, 0).await.out, "all clusters already run at this site\n");
+        assert_eq!(
+            ctl.ends(&all, 0).await.out,
+            "all clusters already run on this management cluster\n"
+        );
         recovered
     };
     let (recovered, _) = world.with_operators(test.boxed_local()).await;

@@ -326,7 +326,7 @@ async fn a_restore_is_undone_and_the_members_have_their_old_data() {
         let (clusters, ours) = (world.operator.api("HostedCluster"), PatchParams::default());
         clusters.patch("prod", &ours, &by_hand).await.unwrap();
         let refused = world.plan(&client).await.unwrap().run(|_| ()).await.unwrap_err();
-        assert!(refused.to_string().contains("which is closed now"), "{refused}");
+        assert!(refused.to_string().contains("ended instead of resumed"), "{refused}");
         clusters
             .patch("prod", &ours, &Patch::Merge(json!({ "spec": { "pausedUntil": null } })))
             .await
@@ -398,7 +398,7 @@ async fn a_restore_that_was_left_is_closed_if_the_cluster_has_gone_on() {
         let serves = async || deployments.get("kube-apiserver").await.ok()?.status?.ready_replicas;
         eventually("the API", Duration::from_secs(60), serves).await.unwrap();
         let refused = world.undo().await.unwrap_err();
-        assert!(refused.to_string().contains("which is closed now"), "{refused}");
+        assert!(refused.to_string().contains("ended instead of resumed"), "{refused}");
         assert_eq!(keys(&world.etcd).await, ["first"]);
         let other = deployments.get("openshift-apiserver").await.unwrap();
         assert_eq!(other.spec.unwrap().replicas, Some(2));
@@ -429,7 +429,7 @@ async fn a_restore_that_was_left_is_closed_if_the_cluster_has_gone_on() {
         })
         .await;
         let refused = world.plan(&client).await.unwrap().run(|_| ()).await.unwrap_err();
-        assert!(refused.to_string().contains("the API was started since"), "{refused}");
+        assert!(refused.to_string().contains("the API servers were started after"), "{refused}");
         change_record(&world.env, |it| {
             (it["undo"], it["step"]) = (true.into(), "forbid-repairs".into());
         })

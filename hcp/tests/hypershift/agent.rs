@@ -99,7 +99,7 @@ pub(crate) async fn clean_up(bed: &Bed, ctl: &Ctl, returned: &ManagementCluster)
         ctl.ends(&format!("{} --dry-run", line(&new, &old)), 1)
             .await
             .err
-            .contains("nothing proves")
+            .contains("leftover that is safe to remove")
     );
     let line = format!("{} --yes", line(&old, &new));
     tokio::join!(ctl.ends(&line, 0), hub::assert_is_spared(bed, returned));

@@ -87,7 +87,7 @@ pub(crate) async fn restore(bed: &Bed, ctl: &Ctl) {
     assert!(ctl.ends("status", 1).await.out.contains("etcd-down"));
 
     let restore = "restore clusters/prod --yes";
-    assert!(ctl.interrupt_at(restore, "[4/").await.err.contains("repeat the command that began"));
+    assert!(ctl.interrupt_at(restore, "[4/").await.err.contains("repeat the original command"));
     let status = ctl.ends("status clusters/prod", 1).await.out;
     assert!(
         status.contains("critical (unavailable)")

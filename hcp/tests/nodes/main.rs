@@ -190,7 +190,7 @@ async fn a_moment_is_restored_without_a_write_to_the_store(bed: &Bed) {
     let job = format!("{RESTORE} --at latest --once job");
     bed.ctl.interrupt_at(&job, "forbid automatic repairs of etcd: done").await;
     bed.ctl.ends(&job, 0).await;
-    assert!(bed.ctl.ends(&job, 0).await.err.contains("has ended earlier"));
+    assert!(bed.ctl.ends(&job, 0).await.err.contains("has already ended"));
     assert!(bed.serves("recorded").await && !bed.serves("unrecorded").await);
     assert_eq!(files(), before.0);
 }

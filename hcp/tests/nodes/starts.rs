@@ -85,7 +85,8 @@ async fn a_policy_arrives_after_the_stop(bed: &Bed) {
     };
     let (printed, ()) = tokio::join!(bed.follow(RESTORE), colleague);
     assert!(
-        printed.contains("put the backup in place: given up") && printed.contains("FailedCreate"),
+        printed.contains("put the backup in place: unpacking the backup in advance was abandoned")
+            && printed.contains("FailedCreate"),
         "{printed}"
     );
     let events = bed.kubectl("-n clusters get events").await;

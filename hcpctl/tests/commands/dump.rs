@@ -78,7 +78,7 @@ pub(super) async fn of_both_clusters(site: &Site<'_>) {
     for (line, words) in [
         ("dumps/typo --directory new/dump", "there is no HostedCluster dumps/typo"),
         ("dumps/prod --directory new --as nobody", r#"User "nobody" cannot list"#),
-        ("dumps/prod --directory new --time-limit 0s", "is removed"),
+        ("dumps/prod --directory new --time-limit 0s", "dump was deleted"),
         ("dumps/prod --directory pods", "choose a new directory"),
     ] {
         assert!(site.run(&format!("dump {line} --archive new.tar.gz"), 3).contains(words));

@@ -131,10 +131,10 @@ async fn a_person_decides_between_two_living_branches() {
     let of_copy = take_id(&spare);
     let refusal = original.restore("--dry-run", 1);
     assert!(refusal.contains("two etcd clusters") && refusal.contains(&of_copy));
-    spare.run(&printed_run(&refusal, "the copy is the production, "), 0);
+    spare.run(&printed_run(&refusal, "the copy is the production cluster, "), 0);
     assert!(spare.run("backup drill main", 0).contains("etcd has 25 keys"));
     assert!(original.take().contains("this etcd is a copy of main"));
-    spare.run(&printed_run(&refusal, "the original is the production, "), 0);
+    spare.run(&printed_run(&refusal, "the original is the production cluster, "), 0);
     assert!(spare.run("backup drill main", 0).contains("etcd has 30 keys"));
 }
 
@@ -157,11 +157,11 @@ async fn an_accepted_copy_wins_over_an_original_that_was_restored_meanwhile() {
 
     put(&mut copy, 100..105).await;
     let taken = spare.run("backup take main ETCD", 0);
-    spare.run(&printed_run(&taken, "the production by now, "), 0);
+    spare.run(&printed_run(&taken, "has become the production cluster, "), 0);
     assert!(spare.run("backup drill main", 0).contains("etcd has 25 keys"));
     let taken = original.take();
     assert!(spare.run("backup drill main", 0).contains("etcd has 25 keys"));
-    spare.run(&printed_run(&taken, "the production by now, "), 0);
+    spare.run(&printed_run(&taken, "has become the production cluster, "), 0);
     assert!(spare.run("backup drill main", 0).contains("etcd has 20 keys"));
 }
 
@@ -180,7 +180,7 @@ fn a_damaged_record_changes_no_default_in_silence() {
     let plan = "etcd restore main --copy --member m0 --data-dir m0 --owner 0:0 --initial-cluster";
     let plan = format!("{plan} m0={} --dry-run", hosts.peer_url(0));
     let refusal = hosts.run(&plan, 1);
-    hosts.run(&printed_run(&refusal, "of the production, ").replace("<ID>", accepted), 0);
+    hosts.run(&printed_run(&refusal, "of the production cluster, ").replace("<ID>", accepted), 0);
     assert!(hosts.run(&plan, 0).contains("2 keys"));
 }
 
@@ -289,7 +289,7 @@ async fn a_store_tells_its_names_and_an_earlier_value_and_keeps_its_owner() {
         printed(&format!("backup get main --etcd-key key/0001 --backup {earlier}")),
         b"value-0001"
     );
-    assert!(host.hosts.run("backup get main --etcd-key key/", 3).contains("have no key"));
+    assert!(host.hosts.run("backup get main --etcd-key key/", 3).contains("has no key"));
 
     for file in files_in(&host.hosts.path("store")).keys() {
         let owners =

@@ -50,7 +50,8 @@ async fn a_log_in_its_own_directory_is_replaced() {
         etcd.defragment().await.unwrap();
         hosts.stop_all();
         let refusal = hosts.run(&dry_run(&backup), 3);
-        let flag = printed(&refusal, "of the log, add ").replace("DIRECTORY", "logs/wal");
+        let flag =
+            printed(&refusal, "of the write-ahead log, add ").replace("DIRECTORY", "logs/wal");
         assert!(hosts.run(&format!("{RESTORE} {backup} {flag}"), 0).contains("logs/wal/old-"));
         hosts.start(0, 1, "--wal-dir=logs/wal");
         assert_eq!(hosts.client(0).await.get("key/0000", None).await.unwrap().count(), 1);

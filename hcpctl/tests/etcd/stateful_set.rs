@@ -170,7 +170,8 @@ async fn a_stateful_set_with_other_names_is_refused_repaired_and_accepted() {
     let next = format!("hcpctl etcd accept {TARGET}");
     assert!(run(&format!("repair {TARGET} --yes"), 1).contains(&next));
     assert!(
-        run(&format!("accept {TARGET} --dry-run"), 0).contains("count as right: kv-0, kv-1, kv-2")
+        run(&format!("accept {TARGET} --dry-run"), 0)
+            .contains("count as correct: kv-0, kv-1, kv-2")
     );
     assert!(run(&format!("status {TARGET}"), 1).contains(&next));
     assert!(run(&format!("accept {TARGET} --yes"), 0).contains("is accepted"));

@@ -223,7 +223,7 @@ fn a_clean_up_harms_no_host_wherever_it_is_killed() {
 fn a_clean_up_removes_only_the_older_copy_of_a_cluster_that_serves() {
     #[rustfmt::skip]
     let rows: [(&str, Change<World>); 6] = [
-        ("not-superseded: is newer than the source's copy", |world| world.views.sites.swap(SOURCE, DESTINATION)),
+        ("not-superseded: is not newer than the HostedCluster on the source", |world| world.views.sites.swap(SOURCE, DESTINATION)),
         ("not-superseded: does not have", |world| world.views.sites[DESTINATION].roots.cluster = None),
         ("not-superseded: a different infraID or OpenShift cluster id", |world| world.views.sites[SOURCE].cluster().infra_id = None),
         ("user-volumes", |world| world.views.sites[SOURCE].user_volumes.push("pvc-1".into())),

@@ -227,7 +227,7 @@ const AT_TURN: &[(Step, &str, Change)] = &[
     (CopyMachines, "etcd-unfit", stop_source_etcd),
     (CopyMachines, "", |run| lose_signer(run.source())),
     (CopyMachines, "another-cluster", |run| run.destination().roots.cluster = Some(stranger())),
-    (CopyMachines, "object-differs: no way back",
+    (CopyMachines, "object-differs: so the move cannot be undone",
         |run| run.source().machines[0].meta.is_deleted = true),
     (StartCluster, "signer-lost", |run| overwrite_signer(run.source())),
     (StartPools, "taken-over", |run| *run.destination().lease = None),

@@ -61,7 +61,7 @@ async fn a_missing_first_segment_is_named(ctl: &Ctl, check: &str) {
     std::fs::write(chain.join(format!("{second:019}-{second:019}-{time}.segments")), "x").unwrap();
     let table = ctl.ends(check, 1).await.out;
     assert!(table.contains(&format!("revision {} is missing", second - 1)), "{table}");
-    assert!(table.contains("for --at, name one cluster"), "{table}");
+    assert!(table.contains("--at works only for a single cluster; name one cluster"), "{table}");
     let by_name = check.replace("--all", "clusters/prod");
     assert_eq!(notices(ctl, &by_name, "newer-recording").await, 1);
     ctl.ends(&format!("{by_name} --at {}", base.revision), 0).await;

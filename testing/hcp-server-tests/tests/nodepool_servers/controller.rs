@@ -897,7 +897,9 @@ async fn the_controller_of_another_cluster_refuses_a_pool(pool: &Pool) -> Result
     let machines = ClusterApi::new(client.clone(), client.clone(), machines_of(pool.name));
     let other = Controller::new(client.clone(), client.clone(), "clusters", "other", machines);
     let refused = other.reconcile(pool.name, now()).await.expect_err("a refusal").to_string();
-    assert!(refused.contains("belongs to HostedCluster pruned, and this controller to other"));
+    assert!(refused.contains(
+        "belongs to HostedCluster pruned, but this controller manages HostedCluster other"
+    ));
     Ok(())
 }
 
@@ -1241,7 +1243,7 @@ async fn nothing_is_deleted_on_a_mistake(client: &Client) -> Result {
     pool.nodes.tick().await?;
     pool.nodes.set_release("4.15.9", 0).await?;
     let refused = pool.pass(now()).await.expect_err("a refusal").to_string();
-    assert!(refused.contains("Cluster API has not removed machine"), "{refused}");
+    assert!(refused.contains("Cluster API has not yet deleted machine"), "{refused}");
     Ok(())
 }
 
