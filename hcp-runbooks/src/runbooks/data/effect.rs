@@ -322,9 +322,9 @@ impl fmt::Display for Effect {
             Self::RestartDns => f.write_str("restart Deployment hypershift/external-dns"),
             Self::ChangeHub(cluster, change) => {
                 let verb = match change {
-                    HubChange::Shield => "shield",
-                    HubChange::Rehost => "name the destination in",
-                    HubChange::NoteRemoval(_) => "note the time in",
+                    HubChange::Shield => "add deletion protection to",
+                    HubChange::Rehost => "set the destination as the hosting cluster of",
+                    HubChange::NoteRemoval(_) => "record the time of the source's removal on",
                     HubChange::Unshield => "remove the deletion protection from",
                 };
                 write!(f, "{verb} ManagedCluster {}", cluster.name)
