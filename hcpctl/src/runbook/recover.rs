@@ -141,8 +141,8 @@ fn plan_text(readiness: &Readiness) -> String {
         }
     }
     let text = with_hints(format!("{readiness:#}"), &actions);
-    let is_of_one = |name: &&str| text.contains(&format!("add --{}", name.replace('_', "-")));
-    match OF_ONE.into_iter().find(is_of_one) {
+    let flags = OF_ONE.map(|name| name.replace('_', "-"));
+    match flags.iter().find(|flag| text.contains(&format!("add --{flag}"))) {
         Some(flag) => format!(
             "{text}\n  hint: --{flag} works only for a single cluster; name one cluster in place of --all"
         ),
