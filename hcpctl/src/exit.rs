@@ -12,15 +12,12 @@ use hcp::etcd::kube::SetRestoreError;
 use hcp::etcd::recovery::ReplacementError;
 use hcp::runbooks::{RunbookError, Stopped};
 
-use crate::hints::{backup_error, data_loss, of_plain_restore, with_hints};
+use crate::hints::{backup_error, data_loss, of_plain_restore, resume_hint, with_hints};
 use crate::invocation::CLUSTER;
 use crate::output::note;
 
 pub(crate) const HELP: &str = "Exit codes: 0 done, 1 refused or needs attention, 2 wrong usage, \
                                3 failed or could not check, 130 interrupted";
-
-pub(crate) const RESUME: &str = "To resume, repeat the original command; if that command has --anew but no --once, \
-    leave out --anew. To go back, add --undo";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Exit {
@@ -97,7 +94,7 @@ pub(crate) fn report(error: &Error, selected: Option<&str>) -> Exit {
     );
     let stopped = error.downcast_ref::<Stopped>();
     if let Some(state) = stopped.and_then(|stopped| stopped.unfinished) {
-        text = format!("{text}\nwarning: {state}. {RESUME}");
+        text = format!("{text}\nwarning: {state}. {}", resume_hint());
     }
     match selected {
         Some(cluster) => {

@@ -27,6 +27,23 @@ pub(crate) fn with_hints(message: impl fmt::Display, actions: &[NextAction]) -> 
     })
 }
 
+/// Says how to continue the restore, move or recovery that this command leaves unfinished.
+pub(crate) fn resume_hint() -> &'static str {
+    resume_hint_for(|flag| invocation::has_any(&[flag]))
+}
+
+fn resume_hint_for(has_flag: impl Fn(&str) -> bool) -> &'static str {
+    if has_flag("undo") {
+        "To try the undo again, repeat this command"
+    } else if !has_flag("anew") {
+        "To resume, repeat the original command. To go back, add --undo"
+    } else if has_flag("once") {
+        "To resume, repeat the original command"
+    } else {
+        "To resume, repeat the original command without --anew, which would start the restore again"
+    }
+}
+
 /// Returns the words that ask for these flags. If the flags replace an argument that the caller has
 /// given, the words have the whole command. `replaced` are the ids of such arguments.
 pub(crate) fn with_flags(flags: ShellCommand, replaced: &[&str]) -> String {
@@ -348,4 +365,19 @@ fn hint(action: NextAction) -> Option<String> {
         other => return replacing_hint(other).or_else(|| Some(other.to_string())),
     };
     Some(hint.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::resume_hint_for;
+
+    #[test]
+    fn the_hint_to_resume_offers_only_what_the_command_allows() {
+        let hint = |flags: &[&str]| resume_hint_for(|flag| flags.contains(&flag));
+        assert!(hint(&[]).contains("add --undo") && !hint(&[]).contains("--anew"));
+        assert_eq!(hint(&["undo"]), "To try the undo again, repeat this command");
+        // A new restore cannot be undone.
+        assert!(hint(&["anew"]).contains("without --anew") && !hint(&["anew"]).contains("--undo"));
+        assert_eq!(hint(&["anew", "once"]), "To resume, repeat the original command");
+    }
 }

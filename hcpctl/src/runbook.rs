@@ -24,8 +24,8 @@ use crate::cluster::{ClusterArg, Kube, Route};
 use crate::consent::Consent;
 use crate::destination::Destination;
 use crate::events::Events;
-use crate::exit::{Exit, RESUME};
-use crate::hints::with_hints;
+use crate::exit::Exit;
+use crate::hints::{resume_hint, with_hints};
 use crate::output::{Output, lines, note};
 use crate::progress::{Bar, fitted, heartbeat, reporting};
 use crate::signal;
@@ -270,7 +270,7 @@ impl Shared {
         let interrupted = || {
             let state =
                 state.borrow().unwrap_or("if a step has begun, the cluster may be paused or down");
-            Exit::Interrupted.because(format!("interrupted; {state}. {RESUME}"))
+            Exit::Interrupted.because(format!("interrupted; {state}. {}", resume_hint()))
         };
         let agreed = tokio::select! {
             biased;
