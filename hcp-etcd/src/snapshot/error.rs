@@ -298,7 +298,7 @@ pub enum Rule {
         size: u32,
     },
     /// Within a page, each key must be greater than the one before it.
-    #[error("key is not above the one before it, so the database's keys are out of order")]
+    #[error("the database's keys are out of order")]
     KeyOrder,
     /// Keys must be within the bounds that the parent page sets.
     #[error("a database key is outside the bounds set by the parent page")]

@@ -324,8 +324,8 @@ impl Rule for RolloutRule {
                 and the drain resumes; if the drain itself makes the gate's check fail, use \
                 `Gate::only_before_cordon`; if the gate waits for the cordon, use \
                 `Gate::only_after_drain`",
-            Self::GateUnanswered { .. } => "check that the gate's server runs again after the node's \
-                update; no further node is cordoned until then",
+            Self::GateUnanswered { .. } => "after the node's update, check that the server which the \
+                gate asks (such as Prometheus) runs again; the next node is cordoned only when the gate answers",
             Self::LastReadyPod { .. } => "wait; to make the drain wait without a timeout, give the \
                 workload a PodDisruptionBudget; to evict the pod at once, use `with_exempt_pods`",
             Self::OtherRollout { .. } => "wait, or abort the other rollout; do not uncordon the node, which may be rebooting",
@@ -362,7 +362,7 @@ impl fmt::Display for RolloutRule {
             Self::GateClosed { gate, why } => write!(f, "the gate {gate} is closed: {why}"),
             Self::GateUnanswered { gate, why } => write!(
                 f,
-                "the gate {gate} (a check that guards each drain) is skipped, because the server that answers its check cannot run until the drained node is back: {why}"
+                "the gate named {gate} (a check that guards each drain) is skipped for this node, because the server that answers its check cannot run until the drained node is back: {why}"
             ),
             Self::OtherRollout { node, rollout } => {
                 write!(f, "the rollout {} keeps {node} out of service", Printable::new(rollout))

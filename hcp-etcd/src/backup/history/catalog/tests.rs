@@ -51,7 +51,11 @@ fn no_earlier_or_other_state_is_chosen_in_silence() {
         (&whole, Moment::Revision(9), "9 is not recorded; the nearest backup is 0"),
         (&whole, Moment::Time(at(11)), "the last good revision is 30"),
         (&holed, Moment::Latest, "revision 21 is missing; the last good revision is 20"),
-        (&holed, Moment::Revision(35), "is MISSING; the last good revision is 20"),
+        (
+            &holed,
+            Moment::Revision(35),
+            "is MISSING (a segment is a file of recorded changes); the last good revision is 20",
+        ),
         (&holed, Moment::Revision(20), "10 to 20"),
         (&headless, Moment::Latest, "revision 11 is missing; the last good revision is 10"),
         (&healed, Moment::Latest, "35 to 40"),

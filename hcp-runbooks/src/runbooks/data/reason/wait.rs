@@ -37,8 +37,9 @@ reasons! {
     }
     ChangeReverted { side: Side, change: String } = "change-reverted" {
         place: "Namespace {namespace} on the {side}",
-        problem: "a change on the {side} was reverted ({change})",
-        remedy: "if this goes on, stop the tool that reverts the change",
+        problem: "somebody has reverted the change \"{change}\" on the {side}, so this program \
+            makes the change again",
+        remedy: "if this goes on, stop the tool that reverts the change, such as Argo CD",
     }
 
     // Operators

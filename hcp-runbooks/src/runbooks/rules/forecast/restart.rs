@@ -130,8 +130,10 @@ fn serves(reader: SideReader<'_>) -> Decision<bool> {
 }
 
 fn references(reader: SideReader<'_>, found: &mut Forecast) -> Decision {
-    let missing =
-        found.checked("the Secrets and ConfigMaps of new pods", reader.missing_references())?;
+    let missing = found.checked(
+        "the existence of the Secrets and ConfigMaps that the control plane needs to start again",
+        reader.missing_references(),
+    )?;
     let remedy = MissingReference::REMEDY;
     for (name, cause) in missing.into_iter().flatten().cloned() {
         if serves(reader)? {

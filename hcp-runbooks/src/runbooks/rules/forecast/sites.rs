@@ -71,8 +71,8 @@ fn mirrors(
     if old.operator.is_none() || new.operator.is_none() {
         let side = if new.operator.is_none() { "destination" } else { "source" };
         let cause = format!(
-            "there is no information about Deployment hypershift/operator on the {side} \
-            management cluster"
+            "Deployment hypershift/operator of the {side} management cluster was not found or not \
+            readable; make sure yourself that both operators have the same flags"
         );
         found.risks.push(Risk::NotChecked { what: FLAGS, cause });
     }

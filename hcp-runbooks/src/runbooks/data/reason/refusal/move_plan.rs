@@ -117,7 +117,7 @@ subject! {
     }
     UnknownVersion { error: String } = "unknown-version" {
         place: "HostedCluster {cluster} on the source",
-        problem: "{cluster} cannot move: {error}",
+        problem: "{cluster} cannot move, because status.version.history has no valid version ({error})",
         remedy: "wait until the status of the HostedCluster has a version",
         next: [Wait],
     }

@@ -47,9 +47,10 @@ subject! {
     }
     NewestBackupLacksData { fuller: String, newest: String } = "newest-backup-lacks-data" {
         place: "the store",
-        problem: "etcd has lost data, or has gone back to older data, since {fuller}; the newest \
-            backup is {newest}",
-        remedy: "choose a backup by its id, or accept the loss to use the newest backup anyway",
+        problem: "etcd has lost data, or has gone back to older data, after the backup of \
+            {fuller}; the newest backup is {newest}",
+        remedy: "choose a backup by its id: the earlier backup to get the lost data back, or the \
+            newest backup if the loss was intended",
         next: [NameBackup],
     }
     NewestBackupUndone { older: String, newest: String } = "newest-backup-undone" {
@@ -171,7 +172,8 @@ subject! {
         place: "StatefulSet {namespace}/etcd",
         problem: "the members of etcd in {namespace} that answer lack the last writes, which the \
             volume of another member may have",
-        remedy: "{ANEW}; each volume keeps its data in the directory data.before-…",
+        remedy: "{ANEW}; each volume keeps the data from before the restore in a directory whose \
+            name begins with data.before-",
         next: [RestoreAnew],
     }
     OldDataGone = "old-data-gone" {
