@@ -12,7 +12,7 @@ use hcp::etcd::kube::SetRestoreError;
 use hcp::etcd::recovery::ReplacementError;
 use hcp::runbooks::{RunbookError, Stopped};
 
-use crate::hints::{backup_error, data_loss, of_plain_restore, resume_hint, with_hints};
+use crate::hints::{backup_error, data_loss, hint_after, of_plain_restore, with_hints};
 use crate::invocation::CLUSTER;
 use crate::output::note;
 
@@ -93,8 +93,8 @@ pub(crate) fn report(error: &Error, selected: Option<&str>) -> Exit {
         refusal.iter().flat_map(|hints| hints.iter()).flat_map(|hint| ["\n  hint: ", hint]),
     );
     let stopped = error.downcast_ref::<Stopped>();
-    if let Some(state) = stopped.and_then(|stopped| stopped.unfinished) {
-        text = format!("{text}\nwarning: {state}. {}", resume_hint());
+    if let Some(Stopped { unfinished: Some(state), error, .. }) = stopped {
+        text = format!("{text}\nwarning: {state}. {}", hint_after(error));
     }
     match selected {
         Some(cluster) => {

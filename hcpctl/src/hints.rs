@@ -32,11 +32,21 @@ pub(crate) fn resume_hint() -> &'static str {
     resume_hint_for(|flag| invocation::has_any(&[flag]))
 }
 
+/// Ends the message of an error that leaves a restore, move or recovery unfinished.
+pub(crate) fn hint_after(error: &RunbookError) -> &'static str {
+    // The same command gets the same refusal, and only the remedy knows which way is still open.
+    if matches!(error, RunbookError::Refused(_)) {
+        return "Follow the remedy above; unless the remedy names another way, then repeat this command";
+    }
+    resume_hint()
+}
+
 fn resume_hint_for(has_flag: impl Fn(&str) -> bool) -> &'static str {
     if has_flag("undo") {
         "To try the undo again, repeat this command"
     } else if !has_flag("anew") {
-        "To resume, repeat the original command. To go back, add --undo"
+        "To resume, repeat the original command. To see whether an undo is still \
+         possible, add --undo --dry-run"
     } else if has_flag("once") {
         "To resume, repeat the original command"
     } else {
@@ -369,7 +379,7 @@ fn hint(action: NextAction) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::resume_hint_for;
+    use super::{RunbookError, hint_after, resume_hint_for};
 
     #[test]
     fn the_hint_to_resume_offers_only_what_the_command_allows() {
@@ -379,5 +389,13 @@ mod tests {
         // A new restore cannot be undone.
         assert!(hint(&["anew"]).contains("without --anew") && !hint(&["anew"]).contains("--undo"));
         assert_eq!(hint(&["anew", "once"]), "To resume, repeat the original command");
+    }
+
+    #[test]
+    fn a_refusal_is_not_followed_by_other_advice() {
+        let refusal = RunbookError::Refused("finish the undo".to_owned());
+        assert!(hint_after(&refusal).starts_with("Follow the remedy above"));
+        let stuck = RunbookError::Stuck { step: "start etcd", missing: String::new() };
+        assert!(hint_after(&stuck).starts_with("To resume"));
     }
 }
