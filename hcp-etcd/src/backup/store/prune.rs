@@ -273,14 +273,14 @@ impl BackupStore {
                 && Some(attached) != history.first()
                 && let Err(error) = self.verify(attached).await
             {
-                warn!(%error, "older backups with attachments (such as the cluster's Kubernetes objects) are kept, because the newest backup with an attachment could not be verified; the next good backup with an attachment lets the retention delete them");
+                warn!(%error, "older backups with attachments (such as the cluster's Kubernetes objects) are kept, because the newest backup with an attachment could not be verified");
                 old.retain(|backup| !backup.has_attachment());
             }
             match verified {
                 Ok(()) => replaced.extend(old),
                 Err(error) if age == 0 => return Err(error),
                 Err(error) => {
-                    warn!(%error, "older backups are kept, because the newest backup with an attachment could not be verified; the next good backup with an attachment lets the retention delete them");
+                    warn!(%error, "the retention keeps expired backups from before a data loss or a restore, because the newest backup from that time could not be verified");
                 }
             }
         }

@@ -589,7 +589,7 @@ async fn a_machine_without_a_node_is_not_deleted_if_it_may_have_one() -> Result 
         let label = json!({ "metadata": { "labels": { NODE_POOL: label } } });
         nodes.patch(&name, &parameters, &Patch::Merge(label)).await?;
         let refused = pool.pass(now()).await.expect_err("a refusal").to_string();
-        assert!(refused.contains(&format!("it may be {name}")), "{refused}");
+        assert!(refused.contains(&format!("and may be {name}")), "{refused}");
     }
     let other = serde_json::from_value(json!({ "metadata": { "name": "another" } }))?;
     nodes.create(&PostParams::default(), &other).await?;

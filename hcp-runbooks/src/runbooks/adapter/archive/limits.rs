@@ -173,8 +173,8 @@ mod tests {
 - [apps/v1, StatefulSet, clusters-prod, {template: {spec: {volumes: [{name: a, secret: {}}], securityContext: {runAsUser: 1001}}}}, '']
 - [apps/v1, StatefulSet, clusters-prod, {template: {spec: {volumes: [{name: a, hostPath: {path: /}}]}}}, not its own]
 - [apps/v1, StatefulSet, clusters-prod, {volumeClaimTemplates: [{spec: {volumeName: other}}]}, not its own]
-- [apps/v1, StatefulSet, clusters-prod, {template: {spec: {hostPID: true}}}, of a node]
-- [apps/v1, StatefulSet, clusters-prod, {template: {spec: {containers: [{ports: [{hostPort: 22}]}]}}}, of a node]
+- [apps/v1, StatefulSet, clusters-prod, {template: {spec: {hostPID: true}}}, hostIPC or a hostPort]
+- [apps/v1, StatefulSet, clusters-prod, {template: {spec: {containers: [{ports: [{hostPort: 22}]}]}}}, hostIPC or a hostPort]
 - [apps/v1, StatefulSet, clusters-prod, {template: {spec: {initContainers: [{securityContext: {privileged: true}}]}}}, privileges]
 - [apps/v1, StatefulSet, clusters-prod, {template: {spec: {containers: [{securityContext: {capabilities: {add: [SYS_ADMIN]}}}]}}}, privileges]
 - [apps/v1, StatefulSet, clusters-prod, {template: {spec: {securityContext: {runAsUser: 0}}}}, privileges]";
