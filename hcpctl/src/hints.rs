@@ -228,7 +228,8 @@ fn of_refusal(refusal: &RestoreRefusal) -> Vec<String> {
             let directory = ShellCommand::new("").flag("--data-dir", found.display());
             format!("to restore that directory, {}", with_flags(directory, &["data_dir"]))
         }
-        RestoreRefusal::MembersLeft { .. } => {
+        // Only `--cancel` gets these two refusals, and `--cancel` conflicts with `--anew`.
+        RestoreRefusal::MembersLeft { .. } | RestoreRefusal::TooLate { .. } => {
             "to finish the restore, repeat its command without --cancel".to_owned()
         }
         RestoreRefusal::RunIsOver { .. } => {
@@ -242,8 +243,7 @@ fn of_refusal(refusal: &RestoreRefusal) -> Vec<String> {
         }
         RestoreRefusal::OtherRestore { .. }
         | RestoreRefusal::DataChanged { .. }
-        | RestoreRefusal::RestoredEarlier { .. }
-        | RestoreRefusal::TooLate { .. } => {
+        | RestoreRefusal::RestoredEarlier { .. } => {
             "to start a new restore, add --anew; if you restore host by host, add it on every host".to_owned()
         }
         RestoreRefusal::UnknownMember { .. } => {

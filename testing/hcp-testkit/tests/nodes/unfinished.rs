@@ -29,7 +29,10 @@ async fn the_status_names_the_way_out_and_a_deleted_namespace_ends() {
     let cancel = format!("{CANCEL} --kubeconfig {}", kubeconfig.display());
     assert!(user.run(&cancel, 0).contains("no restore is unfinished"));
     kill_in("swap", &chart, &user, &restore).await;
-    assert!(user.run(&cancel, 1).contains("cannot be cancelled"));
+    let refused = user.run(&cancel, 1);
+    assert!(refused.contains("cannot be cancelled"), "{refused}");
+    assert!(refused.contains("repeat its command without --cancel"), "{refused}");
+    assert!(!refused.contains("add --anew"), "--anew conflicts with --cancel: {refused}");
     chart.kubectl("delete namespace db --wait=false").await;
     assert!(user.run(&restore, 1).contains("add --cancel"));
     assert!(user.run(CANCEL, 0).contains("the pods' finalizers are removed"));
