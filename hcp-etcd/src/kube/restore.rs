@@ -403,7 +403,7 @@ impl fmt::Display for SetRestore {
         if self.stops_first {
             writeln!(
                 f,
-                "The first phase only tests the container images. The data are unpacked after etcd has stopped."
+                "In this restore, phase 1 only tests the container images. The backup is unpacked after etcd has stopped, which makes the downtime longer."
             )?;
         }
         write!(

@@ -146,7 +146,7 @@ pub enum RecoveryError {
         source: std::io::Error,
     },
     /// The logbook cannot be used, so the step was not made.
-    #[error("nothing was changed")]
+    #[error("the next step was not started")]
     Logbook(#[from] LogbookError),
     /// Somebody has forbidden all replicas to act.
     #[error("repairs are suspended: {why}")]

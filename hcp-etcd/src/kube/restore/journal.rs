@@ -113,7 +113,7 @@ impl Journal {
             }
         };
         let written =
-            answer(format!("write ConfigMap {name}, which no other restore may change"), writing)
+            answer(format!("write the restore journal to ConfigMap {name} (a conflict means that another process has changed the journal)"), writing)
                 .await?;
         self.version = written.metadata.resource_version;
         Ok(())

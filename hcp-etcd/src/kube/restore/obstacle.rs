@@ -95,7 +95,7 @@ impl Obstacle {
             ),
             Self::Unplaced { member, cause, .. } => (
                 "cannot-start-again",
-                format!("{member} could not start after a stop, because {cause}"),
+                format!("{member} would be unable to start after a stop, because {cause}"),
                 cause.remedy(),
             ),
             Self::TrialRejected { member, node, words } => (
@@ -168,7 +168,7 @@ impl Obstacle {
             ),
             Self::Missing(cause) => (
                 "reference-missing",
-                format!("no member could start after a stop, because {cause}"),
+                format!("no member would be able to start after a stop, because {cause}"),
                 MissingReference::REMEDY,
             ),
             Self::Overdrawn(Overdraft { quota, resource, used, hard, is_scoped }) => (
