@@ -302,9 +302,12 @@ impl World {
         let undo = async || self.undo().await;
         let clusters = self.destination.operator.api("HostedCluster");
         use_key(&[&self.destination], "new").await;
-        let give_up = self.undo_request().choices(give_up_destination());
-        self.killed_in(give_up, "stop the control plane on the destination, except for etcd", true)
-            .await;
+        let give_up = || self.undo_request().choices(give_up_destination());
+        let loss = "loses all writes on the destination";
+        let plan = give_up().ready().await.unwrap();
+        assert!(plan.to_string().contains(loss) && format!("{plan:#}").contains(loss), "{plan}");
+        let step = "stop the control plane on the destination, except for etcd";
+        self.killed_in(give_up(), step, true).await;
 
         let leases = Api::<Lease>::namespaced(destination.clone(), NAMESPACE);
         let mut lease = leases.get("hcp-runbook").await.unwrap();

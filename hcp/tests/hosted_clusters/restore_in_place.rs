@@ -341,6 +341,8 @@ async fn a_restore_is_undone_and_the_members_have_their_old_data() {
         drop(world.stalled_after_step("stop the API servers").await);
         hold(&["test.example/dead"]).await;
         pods.delete("etcd-2", &DeleteParams::default()).await.unwrap();
+        let plan = world.request(&world.env.client()).undo(true).ready().await.unwrap().to_string();
+        assert!(!plan.contains("loses"), "etcd still has its old data: {plan}");
         world.undo().await.unwrap();
         hold(&[]).await;
 
@@ -466,6 +468,8 @@ async fn a_volume_that_is_lost_meanwhile_does_not_end_a_restore_or_its_undoing()
 
         drop(world.stalled_after_step("start etcd").await);
         world.etcd.destroy_volume("etcd-2").await.unwrap();
+        let plan = world.request(&world.env.client()).undo(true).ready().await.unwrap().to_string();
+        assert!(plan.contains("loses all writes on the restored data"), "{plan}");
         world.undo().await.unwrap();
     };
     world.with_operators(test.boxed_local()).await;

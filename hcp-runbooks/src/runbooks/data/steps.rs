@@ -85,6 +85,11 @@ pub(crate) trait RunState: Clone + Send + Sync + 'static {
         "the operation is unfinished: the API of the cluster may be down, and its NodePools may be paused"
     }
 
+    /// Says which writes an undo in this state loses, for the plan of the undo.
+    fn loss_of_undo(&self) -> Option<&'static str> {
+        None
+    }
+
     /// Returns the number of finished steps.
     fn done(&self) -> usize {
         position(self.rows(), &self.step())

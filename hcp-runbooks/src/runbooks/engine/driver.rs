@@ -158,9 +158,14 @@ pub(crate) fn claim(connections: &Connections) -> Claim {
 
 /// Returns the steps that an undo would take now.
 pub(crate) async fn undo_steps<R: Runbook>(runbook: &R) -> Result<Steps, Stopped> {
+    Ok(undo_state(runbook).await?.listing())
+}
+
+/// Returns the state in which an undo would begin. Changes nothing.
+pub(crate) async fn undo_state<R: Runbook>(runbook: &R) -> Result<R::State, Stopped> {
     let plan_state = runbook.plan_state();
     let turned = async { runbook.turned_back(plan_state.begun().await?).await };
-    turned.await.map(|state| state.listing()).map_err(|fault| plan_state.describe(fault))
+    turned.await.map_err(|fault| plan_state.describe(fault))
 }
 
 /// Does the work of one process in the span of its run, and describes a fault for the caller.

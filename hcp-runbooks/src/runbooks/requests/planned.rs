@@ -85,15 +85,18 @@ impl Plan {
                 )
             }
             Direction::Undo => {
-                let steps = driver::undo_steps(&runbook).await?;
+                let state = driver::undo_state(&runbook).await?;
+                let steps = state.listing();
+                let loss = state.loss_of_undo();
                 let name = R::State::RUNBOOK;
                 let cluster = location.target.to_string();
                 let text = format!(
-                    "Undo the {name} of {cluster}. Steps that are not needed count as done.\n{steps}"
+                    "Undo the {name} of {cluster}. Steps that are not needed count as done.\n{steps}{}",
+                    loss.unwrap_or_default()
                 );
                 let json = json!({
                     "runbook": name, "cluster": cluster, "is_continued": true, "is_undo": true,
-                    "steps": steps.steps, "undo": cluster,
+                    "steps": steps.steps, "undo": cluster, "loss": loss,
                 });
                 (text.clone(), text, json, steps, Vec::new())
             }

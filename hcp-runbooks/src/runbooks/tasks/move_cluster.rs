@@ -313,8 +313,7 @@ impl fmt::Display for MoveCluster {
             )?;
         }
         f.write_str(if choices.give_up_destination || state.stays_given_up() {
-            "`undo` loses all writes on the destination. Afterwards, restart the kubelets and all other \
-             clients that have used the API on the destination."
+            MoveState::LOSS_OF_DESTINATION
         } else if state.is_undo() {
             "This move is being undone. If the control plane has been stopped, the API is down until \
              the control plane runs on the source again."

@@ -154,6 +154,10 @@ pub(crate) enum Event {
 }
 
 impl MoveState {
+    /// What a plan says about an undo that gives up the destination.
+    pub(crate) const LOSS_OF_DESTINATION: &str = "`undo` loses all writes on the destination. \
+        Afterwards, restart the kubelets and all other clients that have used the API on the destination.";
+
     pub(crate) fn new(run: String, destination: String) -> Self {
         Self {
             run,
@@ -269,6 +273,10 @@ impl RunState for MoveState {
 
     fn is_undo(&self) -> bool {
         matches!(self.phase, Phase::Undo { .. })
+    }
+
+    fn loss_of_undo(&self) -> Option<&'static str> {
+        self.destination_is_given_up.then_some(Self::LOSS_OF_DESTINATION)
     }
 
     fn backup(&self) -> Option<&Backup> {

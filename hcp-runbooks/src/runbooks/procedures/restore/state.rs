@@ -328,6 +328,13 @@ impl RunState for RestoreState {
         }
     }
 
+    fn loss_of_undo(&self) -> Option<&'static str> {
+        (self.undo_scope() == UndoScope::Data).then_some(
+            "`undo` loses all writes on the restored data. If the API has served the restored data, \
+             restart the kubelets and all other clients afterwards.",
+        )
+    }
+
     fn reopen(&mut self) {
         if self.step() == Step::End {
             self.go_to(Step::Unpause);
