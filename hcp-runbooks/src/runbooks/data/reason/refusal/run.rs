@@ -8,7 +8,7 @@ subject! {
     // Arguments
     NotPem = "not-pem" {
         place: "the certificate authority of the backup store",
-        problem: "the certificate authority has no line `-----BEGIN`; it must be the text of a \
+        problem: "the certificate authority has no line -----BEGIN; it must be the text of a \
             certificate in PEM, not the name of its file",
         remedy: "give the text of the certificate; convert a certificate in another format to PEM",
         next: [GiveStoreCa],
