@@ -207,7 +207,7 @@ async fn the_hint_after_a_forced_new_cluster_resumes_the_backups() {
     let protect = protect(&mut hosts, "--period 200ms").await;
     hosts.stop_all();
     hosts.start(0, 3, "--force-new-cluster");
-    let has_hint = async || protect.log().contains("`hcpctl backup accept main` for").then_some(());
+    let has_hint = async || protect.log().contains("run `hcpctl backup accept main`").then_some(());
     assert!(eventually("the hint", PATIENCE, has_hint).await.is_ok(), "{}", protect.log());
     backed_up(&hosts, "one member", async { hosts.run("backup accept main --yes", 0) }).await;
     protect.has_no_problem().await;
