@@ -197,6 +197,8 @@ async fn wiped_and_restarted() -> Result<Shown, Failure> {
     // The member crashes at the leader's first heartbeat. Rarely, it gets the log before that, and catches up.
     for _ in 0..10 {
         arena.cluster.wipe_data(member).await?;
+        // After the leader has found the member unreachable, the leader sends only heartbeats.
+        tokio::time::sleep(std::time::Duration::from_secs(1)).await;
         arena.cluster.start_joining(member).await?;
         if arena.cluster.wait_ended(member, std::time::Duration::from_secs(20)).await.is_ok() {
             return ends(arena, End::Replaced(1)).await;
