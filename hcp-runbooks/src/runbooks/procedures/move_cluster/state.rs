@@ -154,7 +154,7 @@ pub(crate) enum Event {
 }
 
 impl MoveState {
-    /// What a plan says about an undo that gives up the destination.
+    /// The warning in a plan if the undo gives up the destination.
     pub(crate) const LOSS_OF_DESTINATION: &str = "`undo` loses all writes on the destination. \
         Afterwards, restart the kubelets and all other clients that have used the API on the destination.";
 
