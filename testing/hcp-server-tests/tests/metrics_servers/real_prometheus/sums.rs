@@ -1,6 +1,6 @@
 //! A real Prometheus judges the sums: the `increase` of each total is that of its raw series.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -24,6 +24,8 @@ const PATIENCE: Duration = Duration::from_secs(300);
 /// The number of states of each target. Each job scrapes each state.
 const STATES: u32 = 50;
 const NAMES: [&str; 4] = ["calls_total", "seconds_bucket", "seconds_sum", "seconds_count"];
+/// No input grows this much during the test, so a higher value is from before the test.
+const OLD_VALUE: u32 = 10_000;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn prometheus_judges_the_sums_of_4_targets() {
@@ -57,6 +59,9 @@ async fn judge(seeds: u64) {
 
     let mut rng = Rng::with_seed(1);
     let mut targets: Vec<_> = (0..seeds).map(|seed| ChangingTarget::new(seed, |_| 0)).collect();
+    let mut known_inputs = BTreeSet::new();
+    // The manual's limit "an unknown input appears with an old value": the restarted proxy has never seen the input.
+    let mut seeds_at_limit = BTreeSet::new();
     for state in 0..STATES {
         let mut failing = 0;
         for (seed, changing) in (0..).zip(&mut targets) {
@@ -70,6 +75,14 @@ async fn judge(seeds: u64) {
             let is_near_restart = (restart - 1..=restart).contains(&u64::from(state));
             let fails = (2..STATES - 2).contains(&state) && rng.u8(..15) == 0 && !is_near_restart;
             failing += u64::from(fails);
+            if !fails && u64::from(state) >= restart {
+                for sample in changing.samples() {
+                    let is_unknown = known_inputs.insert((seed, sample.path));
+                    if is_unknown && u64::from(state) > restart && sample.value > OLD_VALUE {
+                        seeds_at_limit.insert(seed);
+                    }
+                }
+            }
             show(&fixture, seed, (!fails).then_some(changing), state);
             if u64::from(state) == restart {
                 // Without its target, the endpoint loses its memory, as in a restart.
@@ -91,8 +104,10 @@ async fn judge(seeds: u64) {
         }
     }
     println!("the largest deviation from the raw series, by way and seed: {worst:?}");
+    assert!(seeds_at_limit.len() * 8 <= targets.len(), "too few are judged: {seeds_at_limit:?}");
     for ((way, seed), deviation) in worst {
-        assert_eq!(deviation <= 0.05, way != "stateless", "{way}, seed {seed}: {deviation}");
+        let is_right = way != "stateless" && !seeds_at_limit.contains(&seed);
+        assert_eq!(deviation <= 0.05, is_right, "{way}, seed {seed}: {deviation}");
     }
 }
 
