@@ -26,7 +26,8 @@ fn answering(answers: Vec<(u16, Value)>) -> PrometheusApi {
         for (code, body) in answers {
             let (mut stream, _) = listener.accept().unwrap();
             BufReader::new(&stream).lines().find(|line| line.as_ref().unwrap().is_empty());
-            write!(stream, "HTTP/1.0 {code} Any\r\n\r\n{body}").unwrap();
+            // A client may hang up after an error status, so a second write could fail.
+            stream.write_all(format!("HTTP/1.0 {code} Any\r\n\r\n{body}").as_bytes()).unwrap();
         }
     });
     api(&url)

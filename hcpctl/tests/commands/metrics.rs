@@ -64,7 +64,7 @@ fn an_answer_that_may_lack_rules_is_refused() {
             let (mut stream, _) = listener.accept().unwrap();
             let lines = BufReader::new(&stream).lines().map(Result::unwrap);
             let request: Vec<_> = lines.take_while(|line| !line.is_empty()).collect();
-            write!(stream, "HTTP/1.1 {head}\r\n\r\n{body}").unwrap();
+            stream.write_all(format!("HTTP/1.1 {head}\r\n\r\n{body}").as_bytes()).unwrap();
             request
         });
         let line = "metrics derive --payload etcd=benches/data/etcd.prom.gz --prometheus";

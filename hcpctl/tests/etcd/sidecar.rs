@@ -65,7 +65,7 @@ async fn proxy(hosts: &mut Hosts, words: &str) -> Protect {
 
 fn ask(proxy: &Protect, request: &str, header: &str) -> String {
     let mut stream = TcpStream::connect(("127.0.0.1", proxy.port)).unwrap();
-    write!(stream, "{request} HTTP/1.0\r\n{header}\r\n").unwrap();
+    stream.write_all(format!("{request} HTTP/1.0\r\n{header}\r\n").as_bytes()).unwrap();
     let mut answer = String::new();
     stream.read_to_string(&mut answer).unwrap();
     answer

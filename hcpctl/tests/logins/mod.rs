@@ -48,8 +48,8 @@ fn a_new_login_is_used_but_only_for_the_same_server() {
                         json!({ "status": "Failure", "code": 401, "reason": "Unauthorized", "message": "Unauthorized" }),
                     )
                 };
-                write!(client.get_mut(), "HTTP/1.1 {code} A\r\nconnection: close\r\n\r\n{body}")
-                    .unwrap();
+                let answer = format!("HTTP/1.1 {code} A\r\nconnection: close\r\n\r\n{body}");
+                client.get_mut().write_all(answer.as_bytes()).unwrap();
             }
         });
         let err = ends(&mut command, 3).1;
