@@ -273,7 +273,7 @@ impl fmt::Display for Effect {
             Self::SaveNodes(nodes) => write!(f, "save the Nodes {}", joined(nodes)),
             Self::RecreateNodes(nodes) => write!(f, "create the Nodes {}", joined(nodes)),
             Self::NoteHeldNodes(cluster, _) => {
-                write!(f, "record the Machines that stay paused on {cluster}")
+                write!(f, "record on {cluster} which Machines stay paused")
             }
             Self::FenceNode(node) => write!(f, "taint node {node} as out of service"),
             Self::RetainVolume(volume) => write!(f, "keep the data of volume {volume}"),

@@ -40,7 +40,8 @@ use crate::runbooks::rules::notice::Notice;
 const LOG_TARGET: &str = "hcp::runbooks::move_cluster";
 
 const UNSEEN_ARRIVAL: &str =
-    "the downtime counts only until the API was ready, because no node was seen to connect";
+    "the reported downtime ends when the API became ready, not when the first node reconnected, \
+        because no node was seen to connect";
 
 /// A planned move. Use [`move_cluster`](crate::runbooks::move_cluster()) instead, which explains it.
 #[doc(hidden)]

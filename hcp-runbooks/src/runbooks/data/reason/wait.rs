@@ -17,7 +17,8 @@ reasons! {
 
     OldRecordsRemain = "old-records-remain" {
         place: "the DNS zone of {cluster}",
-        problem: "external DNS on the other management cluster must delete its DNS records first",
+        problem: "waiting for external DNS on the management cluster that the hosted cluster is \
+            leaving to delete the old DNS records",
     }
     DnsCached { side: Side } = "dns-cached" {
         place: "Deployment hypershift/external-dns on the {side}",
@@ -59,7 +60,7 @@ reasons! {
     }
     RecoveryJobRuns { side: Side } = "recovery-job-runs" {
         place: "Job {namespace}/etcd-recovery on the {side}",
-        problem: "HyperShift's Job etcd-recovery must stop",
+        problem: "waiting for the pods of HyperShift's Job etcd-recovery to stop",
     }
     OperatorNotReady { side: Side } = "operator-not-ready" {
         place: "Deployment hypershift/operator on the {side}",
@@ -78,7 +79,8 @@ reasons! {
     OperatorFails { side: Side, condition: String } = "operator-fails" {
         place: "HostedCluster {cluster} on the {side}",
         problem: "the HyperShift operator cannot start the control plane: {condition}",
-        remedy: "if this lasts, remove the cause",
+        remedy: "if this lasts, correct the problem that this condition of the HostedCluster \
+            reports",
     }
     ClusterUnseen { side: Side } = "cluster-unseen" {
         place: "HostedCluster {cluster} on the {side}",
@@ -92,7 +94,8 @@ reasons! {
     AddressesCannotFollow { cause: String } = "addresses-cannot-follow" {
         place: "HostedCluster {cluster} on the destination",
         problem: "the routes of the source cannot be deleted yet: {cause}",
-        remedy: "remove the cause, or confirm that you will point DNS at the destination yourself",
+        remedy: "if the problem concerns external DNS, correct its setup or your permission to \
+            read its Deployment; or confirm that you will point DNS at the destination yourself",
         next: [MoveAddressesByHand],
     }
     AddonMustPass = "addon-must-pass" {
@@ -207,12 +210,14 @@ reasons! {
     }
     AlarmInBackup { side: Side } = "alarm-in-backup" {
         place: "StatefulSet {namespace}/etcd on the {side}",
-        problem: "an alarm was active in etcd when the backup was taken, and must be disarmed",
+        problem: "an alarm was active in etcd when the backup was taken; this program is \
+            disarming the alarm in the restored etcd",
     }
     EtcdAlarm { side: Side, table: String } = "etcd-alarm" {
         place: "StatefulSet {namespace}/etcd on the {side}",
         problem: "etcd has an alarm, and refuses writes",
-        remedy: "remove the cause, and disarm the alarm",
+        remedy: "resolve what has raised the alarm (for NOSPACE, compact and defragment etcd), \
+            and disarm the alarm",
         details: "{table}",
     }
     EtcdDown { side: Side, table: String } = "etcd-down" {
@@ -288,12 +293,13 @@ reasons! {
     }
     HostMustDetach { side: Side, host: String } = "host-must-detach" {
         place: "{host} on the {side}",
-        problem: "Metal3 on the {side} must detach {host}",
+        problem: "waiting for Metal3 on the {side} to detach {host}",
         remedy: "if this lasts, check that the Bare Metal Operator runs",
     }
     AgentsRemain { side: Side, agents: String } = "agents-remain" {
         place: "Namespace {namespace} on the {side}",
-        problem: "the Assisted Service on the {side} must drop its records of the Agents {agents}",
+        problem: "waiting for the Assisted Service on the {side} to remove the Agents {agents} \
+            from its database",
         remedy: "if this lasts, check that the Assisted Service runs",
     }
 

@@ -126,7 +126,8 @@ impl Survivors {
         match member.or_else(|| Some(("the backup", self.backup.as_ref()?.revision))) {
             _ if revision <= 1 => "is empty".to_owned(),
             Some((holder, newest)) if newest > revision => {
-                format!("loses the writes up to revision {newest}, which {holder} has")
+                format!("restoring this copy loses the writes up to revision {newest}, which \
+                    {holder} has")
             }
             _ => "has the newest data that were found".to_owned(),
         }
@@ -199,13 +200,13 @@ mod tests {
                 [Running { revision: 1 }, Running { revision: 9 }],
                 Some(5),
                 Some("b"),
-                "backup  revision 5: loses the writes up to revision 9, which b has",
+                "backup  revision 5: restoring this copy loses the writes up to revision 9, which b has",
             ),
             (
                 [Running { revision: 4 }, Unread],
                 Some(5),
                 None,
-                "a  revision 4: loses the writes up to revision 5, which the backup has",
+                "a  revision 4: restoring this copy loses the writes up to revision 5, which the backup has",
             ),
             (
                 [Running { revision: 5 }, Unread],

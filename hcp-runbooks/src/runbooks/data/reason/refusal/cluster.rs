@@ -128,7 +128,10 @@ subject! {
     CannotPause { cause: String } = "cannot-pause" {
         place: "HostedCluster {cluster}",
         problem: "the restore cannot pause the cluster: {cause}",
-        remedy: "a restore pauses the cluster itself, so remove the existing pause (spec.pausedUntil) just before you repeat the restore",
+        remedy: "a restore must set its own pause (spec.pausedUntil) on the HostedCluster and its \
+            NodePools; if somebody else has paused one of these objects, have that pause ended \
+            just before you repeat the restore; otherwise, check whether the object is being \
+            deleted or has an invalid annotation hcp-core/pause",
         next: [Unpause],
     }
     SignerReplaced = "etcd-signer-replaced" {
@@ -142,7 +145,8 @@ subject! {
     RemedyUnsafe { cause: String } = "remedy-unsafe" {
         place: "HostedCluster {cluster}",
         problem: "this repair command does not apply now: {cause}",
-        remedy: "check the arguments and the kubeconfig context, or repeat the command that printed the remedy",
+        remedy: "check the arguments and the kubeconfig context; if another command suggested \
+            this repair, run that command again to see whether the repair is still needed",
     }
     NamespaceTerminating { name: String } = "namespace-terminating" {
         place: "Namespace {name} on the destination",

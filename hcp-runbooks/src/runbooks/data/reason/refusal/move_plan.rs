@@ -80,7 +80,8 @@ subject! {
     AddressesStay { cause: String } = "addresses-stay" {
         place: "HostedCluster {cluster} on the source",
         problem: "nodes and users would not find {cluster} after the move: {cause}",
-        remedy: "remove the cause, or confirm that you will point DNS at the destination yourself",
+        remedy: "if the problem concerns external DNS, correct its setup or your permission to \
+            read its Deployment; or confirm that you will point DNS at the destination yourself",
         next: [MoveAddressesByHand],
     }
     DestinationRefuses { problem: String } = "destination-refuses" {
@@ -156,7 +157,7 @@ subject! {
         place: "HostedCluster {cluster} on the source",
         problem: "the HyperShift operator would not start the control plane of {cluster} on any \
             management cluster while {condition}",
-        remedy: "remove this cause first",
+        remedy: "first correct the problem that this condition of the HostedCluster reports",
     }
     PoolRollsOut { pool: String } = "pool-rolls-out" {
         place: "NodePool {pool} on the source",

@@ -14,7 +14,8 @@ subject! {
     }
     NoLongerMovable = "no-longer-movable" {
         place: "HostedCluster {cluster} on the source",
-        problem: "{cluster} has changed since the move began",
+        problem: "{cluster} or one of the management clusters has changed since the move began, \
+            and the checks before the stop of its API no longer pass",
         remedy: "undo the move first",
         next: [Undo],
     }
@@ -151,7 +152,7 @@ subject! {
         place: "HostedCluster {cluster} on the destination",
         problem: "the move of {cluster} was undone automatically, and the cluster's API runs on \
             the source again, with all writes; the reason was: {cause}",
-        remedy: "remove the cause, and begin a new move",
+        remedy: "correct that problem, and begin a new move",
     }
 
     // The undo of a move
@@ -188,8 +189,8 @@ subject! {
     }
     BackupUnreadable { backup: String, error: String } = "backup-unreadable" {
         place: "the store",
-        problem: "the undo needs the backup {backup}, which is unreadable, and cannot take a new \
-            backup of the destination: {error}",
+        problem: "the undo needs the backup {backup}, which is unreadable ({error}), and the undo \
+            cannot replace it with a new backup of etcd on the destination",
         remedy: "repair the store or etcd on the destination, and undo again; only if both are \
             lost, {GIVE_UP}",
         next: [GiveUpDestination],

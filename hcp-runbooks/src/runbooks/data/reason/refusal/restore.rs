@@ -57,7 +57,8 @@ subject! {
         place: "the store",
         problem: "etcd has gone back to the data of {older}, as after an undone restore; the \
             newest backup, {newest}, has other data",
-        remedy: "choose a backup by id",
+        remedy: "choose a backup by its id: the earlier backup for the data that etcd has gone \
+            back to, or the newest backup for the other data",
         next: [NameBackup],
     }
     BackupKeyMissing { key: String, remedy: &'static str, patch: Option<String> } = "backup-key-missing" {
@@ -93,7 +94,8 @@ subject! {
     }
     RestoreForgotten { backup: String, since: Timestamp } = "restore-forgotten" {
         place: "Lease {namespace}/hcp-runbook",
-        problem: "a restore from {backup} was begun at {since:.0}, and is still in its first step",
+        problem: "a restore from {backup} was begun at {since:.0}, and is still in its first \
+            step; after more than an hour, it is not resumed unless you name the backup to use",
         remedy: "choose a backup by its id, or undo that restore",
         next: [NameBackup, Undo],
     }
@@ -193,7 +195,7 @@ subject! {
     }
     MemberUnreadable { member: String, cause: String } = "member-unreadable" {
         place: "Pod {namespace}/{member}",
-        problem: "{member} cannot be saved: {cause}",
+        problem: "the data of etcd member {member} cannot be backed up: {cause}",
         remedy: "choose another member, or restore a backup",
     }
     NotWhole { state: &'static str, may_pass: bool } = "not-whole" {

@@ -73,7 +73,8 @@ subject! {
     Unchecked { cause: String } = "unchecked" {
         place: "HostedCluster {cluster}",
         problem: "a safety check could not be made: {cause}",
-        remedy: "remove the cause, and plan again",
+        remedy: "check the connection and the permissions for the request that has failed, and \
+            plan again",
         next: [Wait],
     }
 
