@@ -102,7 +102,8 @@ rules! {
             /// The new set.
             to: FeatureSet,
         } = "feature-set-no-way-back",
-            "{to} can never be changed, and rules out new minor versions",
+            "the feature set {to} can never be changed once it is set, and rules out upgrades to \
+             new minor versions",
             "use it only on clusters that you can delete";
         /// Features are listed, but the set ignores them.
         CustomIgnored = "feature-set-custom-ignored",

@@ -58,6 +58,6 @@ crate::rules! {
             "v1beta1 does not have this field", "set {successor} in a v1beta1 object";
         /// A node pool or its hosted cluster has a namespace, and the other one has none.
         NoNamespace = "no-namespace",
-            "the pool or its cluster has no namespace", "give both the same metadata.namespace";
+            "only one of the NodePool and its HostedCluster has a namespace", "give both the same metadata.namespace";
     }
 }

@@ -74,8 +74,9 @@ crate::rules! {
             what: &'static str,
         } = "nothing-found", "there is no {what}", "check the path, or the command that wrote the input";
         /// An object has no `kind`.
-        NoKind = "no-kind", "there is no kind",
-            "put a fragment from the documentation into its HostedCluster or NodePool, or check the command that wrote the input";
+        NoKind = "no-kind", "the object has no field \"kind\"",
+            "if this is a fragment from the documentation, put it into its HostedCluster or \
+             NodePool; otherwise check the command that wrote the input";
         /// Only one document can be used.
         SecondDocument = "second-document", "a second document begins here", "keep only one YAML document in this input";
         /// Settings are in a place where nothing reads them.
@@ -87,7 +88,8 @@ crate::rules! {
         Wrapped {
             /// The kind and the name of the outer object.
             wrapper: String,
-        } = "wrapped", "this part of {wrapper} cannot be checked", "give the objects that it creates instead";
+        } = "wrapped", "this part of {wrapper} cannot be checked",
+            "use the objects that {wrapper} creates as the input instead";
         /// A value does not fit its type.
         Value {
             /// A description of the problem.

@@ -90,7 +90,7 @@ pub fn redirect_url(base: &RedirectBase, provider: &str) -> Result<String, Redir
             Err(not_a_url("a part of the host is empty"))
         }
         ("https", ..) if !url.query.is_empty() || !url.fragment.is_empty() => {
-            Err(not_a_url("the name is not in the path"))
+            Err(not_a_url("the placeholder for the provider's name is not in the path"))
         }
         ("https", ..) => {
             Ok(format!("{before}{}{after}", percent_encode(provider, b"!$&'()*+,;=@")))

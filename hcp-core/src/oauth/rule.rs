@@ -205,7 +205,7 @@ crate::rules! {
         } = "team", "\"{text}\" is not the name of a team", "write it as organization/team";
         /// The host name is that of the public GitHub.
         HostnameOfGitHub = "hostname-of-github",
-            "the host name is only for GitHub Enterprise", "remove it; github.com is the default";
+            "hostname is only for GitHub Enterprise, not for the public GitHub", "remove it; github.com is the default";
         /// The host name is not valid.
         Hostname {
             /// The text.
@@ -331,7 +331,8 @@ crate::rules! {
             /// The names of the providers that answer.
             answering: String,
         } = "mixed-challenges",
-            "{redirecting} redirects challenges, so {answering} can never answer them",
+            "{redirecting} redirects authentication challenges (logins from the command line) to \
+             its challengeURL, so {answering} can never answer them",
             "remove challengeURL, or the other providers";
 
         /// The duration is not valid.

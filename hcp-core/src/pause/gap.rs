@@ -85,7 +85,8 @@ crate::rules! {
         /// The `Cluster` of Cluster API is not paused, so machines are still created and deleted.
         ClusterActive = "pause-cluster-active",
             "the Cluster of Cluster API is not paused",
-            "wait; an operator before 4.18 never pauses the Cluster, so give that operator's version";
+            "wait; a HyperShift operator before 4.18 never pauses the Cluster, so if yours is \
+             that old, specify its version";
         /// Cluster API still manages the machines of a node pool.
         MachinesActive {
             /// The node pool.
@@ -122,14 +123,16 @@ crate::rules! {
             condition: String,
         } = "pause-blocked",
             "the operator will not unpause the control plane while {condition}",
-            "remove this cause before you unpause";
+            "fix the problem that this condition reports before you unpause";
         /// The repair of etcd by `HyperShift` is not paused.
         EtcdRecovery = "pause-etcd-recovery",
-            "the pause does not stop the job of HyperShift that repairs etcd, and deletes pods and volumes",
+            "the pause does not stop HyperShift's etcd recovery job, which deletes pods and \
+             volumes",
             "wait until EtcdRecoveryActive is False";
         /// A rollout in place is not paused.
         InPlace = "pause-in-place",
-            "the pause does not stop a rollout in place that has begun, so nodes can still be drained and restarted",
+            "the pause does not stop an in-place rollout that has begun, so nodes can still be \
+             drained and restarted",
             "unpause the node pool, wait until its rollout is finished, and pause it again";
         /// The pause ends by itself.
         Ends {

@@ -58,7 +58,8 @@ crate::rules! {
             /// The owner.
             owner: PauseOwner,
         } = "pause-ended",
-            "the pause of {owner} has ended, but its marker is still there",
+            "the pause of {owner} has ended, but the annotation {MARKER_ANNOTATION} that records \
+             it is still there",
             "unpause the object as {owner}";
         /// Somebody changed `pausedUntil` during the pause.
         Changed {
@@ -68,7 +69,8 @@ crate::rules! {
             found: String,
         } = "pause-changed",
             "{owner} paused the object, but pausedUntil is {found} now",
-            "find out who changed pausedUntil; unpausing the object as {owner} only removes the marker";
+            "find out who changed pausedUntil; unpausing the object as {owner} only removes the \
+             annotation {MARKER_ANNOTATION}";
         /// `HyperShift` does not understand `pausedUntil`, and does not pause.
         Invalid {
             /// The value.
@@ -87,7 +89,7 @@ crate::rules! {
             /// The reason.
             cause: String,
         } = "pause-marker-unreadable",
-            "the marker of the pause is not valid: {cause}",
+            "the annotation that records who paused the object is not valid: {cause}",
             "find out who wrote the annotation, then remove it and pausedUntil";
     }
 }

@@ -157,7 +157,8 @@ impl Observed {
             Some(cause) => format!("{object} is still paused; remove this cause: {cause}"),
             None if self.hosted_cluster.object.deleting => {
                 format!(
-                    "{object} is still paused, and the operator may not end this during a deletion; unpause it yourself"
+                    "{object} is still paused, and the operator might not unpause it while the \
+                     HostedCluster is being deleted; unpause it yourself"
                 )
             }
             None => format!("{object} is still paused; check that the HyperShift operator runs"),

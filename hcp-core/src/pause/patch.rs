@@ -75,7 +75,8 @@ pub enum PauseRefusal {
     },
     /// A backup by OADP has paused the object. It ends every pause when it is finished.
     #[error(
-        "a backup by OADP ({by}) has paused {object}, and would end this pause too; wait for the backup, or remove spec.pausedUntil if it has failed"
+        "a backup by OADP ({by}) has paused {object}, and would also end your pause when it \
+         finishes; wait for the backup, or remove spec.pausedUntil if the backup has failed"
     )]
     Backup {
         /// The object.
@@ -110,7 +111,9 @@ pub enum PauseRefusal {
     },
     /// The object is being deleted.
     #[error(
-        "cannot pause {object}: it is being deleted, and a pause does not prevent this; wait until it is gone; if a pool does not go, remove the annotation cluster.x-k8s.io/paused from its MachineDeployment"
+        "cannot pause {object}: it is being deleted, and a pause does not prevent this; wait \
+         until it is gone; if the deletion of a NodePool hangs, remove the annotation \
+         cluster.x-k8s.io/paused from its MachineDeployment"
     )]
     Deleting {
         /// The object.

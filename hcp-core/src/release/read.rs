@@ -286,7 +286,10 @@ fn find(layer: &[u8], limit: u64) -> io::Result<Option<Vec<u8>>> {
 }
 
 fn too_large(limit: u64) -> io::Error {
-    io::Error::other(format!("more than {} MiB; give a release image", limit >> 20))
+    io::Error::other(format!(
+        "more than {} MiB; check that the image is an OpenShift release image",
+        limit >> 20
+    ))
 }
 
 #[derive(Deserialize)]

@@ -385,6 +385,6 @@ fn read_operator(maps: &[Box<Value>]) -> Result<Option<Operator>, (&'static str,
     let operator = data.map_err(|error| error.to_string()).and_then(|data| {
         Operator::from_config_map(&data.unwrap_or_default()).map_err(|error| error.to_string())
     });
-    let remedy = "restart the operator, which writes the data";
+    let remedy = "restart the HyperShift operator, which rewrites this ConfigMap when it starts";
     operator.map(Some).map_err(|cause| ("data", ReadRule::Value { cause, remedy }))
 }

@@ -30,7 +30,7 @@ pub fn obstacle(condition: &Condition) -> Option<(Severity, &'static str)> {
             (Refusal, WAIT_FOR_ETCD)
         }
         ("RolloutStalled", True) => {
-            (Warning, "do what the condition's message says before the next step")
+            (Warning, "resolve what the condition reports before the upgrade continues")
         }
         // Most conditions are good, so this comes early.
         _ if condition.status == True => return None,
@@ -48,7 +48,7 @@ pub fn obstacle(condition: &Condition) -> Option<(Severity, &'static str)> {
         }
         // The upgrade may not begin or not finish. Errors of a single round are frequent and harmless.
         (RECONCILIATION_SUCCEEDED | "ConfigOperatorReconciliationSucceeded", False) => {
-            (Warning, "remove the cause, unless the operator's next reconciliation succeeds")
+            (Warning, "fix the reported error if the operator's next reconciliation fails too")
         }
         ("ControlPlaneConnectionAvailable" | "DataPlaneConnectionAvailable", False) => {
             (Warning, "repair the network between the control plane and the nodes")

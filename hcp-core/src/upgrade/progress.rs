@@ -85,7 +85,7 @@ impl fmt::Display for UpgradeProgress {
         let UpgradeRecord { from, to, .. } = &self.record;
         write!(f, "{from} -> {to}, {} of {} parts done", self.done(), self.parts.len())?;
         if self.is_under_way() && self.parts.iter().all(|part| part.rollout.is_none()) {
-            f.write_str("; waits for a run to take the next step")?;
+            f.write_str("; waits for an upgrade command or controller to start the next rollout")?;
         }
         Ok(())
     }

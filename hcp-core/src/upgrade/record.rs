@@ -25,7 +25,10 @@ pub struct UpgradeRecord {
 
 /// The annotation [`UpgradeRecord::ANNOTATION`] cannot be read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the annotation {} is not a record of format {FORMAT}", UpgradeRecord::ANNOTATION)]
+#[error(
+    "the annotation {} is damaged, or is not in format version {FORMAT}",
+    UpgradeRecord::ANNOTATION
+)]
 #[non_exhaustive]
 pub struct UnreadableRecord;
 

@@ -30,7 +30,8 @@ crate::rules! {
         UnknownRule {
             /// The id.
             id: String,
-        } = "unknown-rule", "no rule has the id {id:?}", "use the id that a finding shows";
+        } = "unknown-rule", "no rule has the id {id:?}",
+            "to accept a rule, use its id as a finding prints it, such as patch-downgrade";
         /// An object of the cluster cannot be read, or the input has it twice.
         UnusableObject {
             /// A description of the problem.
@@ -51,7 +52,8 @@ crate::rules! {
         /// No version is completely rolled out yet.
         NotInstalled = "not-installed",
             "no version is completely installed yet",
-            "wait until the installation is finished; accept this rule if it needs another release";
+            "wait until the installation is finished; accept this rule if the installation needs \
+             another release to finish";
 
         /// The object is paused.
         Paused {
@@ -86,12 +88,15 @@ crate::rules! {
             /// The condition.
             condition: String,
         } = "reconciliation-fails", "{condition}",
-            "check again, and remove the cause if this stays; accept this rule if the cause is gone, such as the Job etcd-recovery";
+            "check again, and if the condition stays, fix the problem that it reports; accept \
+             this rule if the condition is out of date, for example because the Job etcd-recovery \
+             is gone";
         /// The operator refuses the present spec, so it would refuse the next one too.
         SpecRefused {
             /// The condition.
             condition: String,
-        } = "spec-refused", "the operator refuses the spec: {condition}", "remove the cause first";
+        } = "spec-refused", "the operator refuses the spec: {condition}",
+            "first fix the problem that this condition reports";
         /// The operator refuses the release that is in the spec now.
         ReleaseRefused {
             /// The condition.
@@ -116,7 +121,8 @@ crate::rules! {
             image: String,
         } = "release-unknown",
             "the control plane may already run {image}, whose version is not known, so the target could be older",
-            "name this image and its version as an intermediate release";
+            "specify this image and its version as an intermediate release, so that the check can \
+             compare its version with the target";
         /// The operator may have begun with the release in the spec, though the status does not prove it. The target is older.
         MayHaveBegun {
             /// The version in the spec, or a description if the spec has changed since.
@@ -132,28 +138,33 @@ crate::rules! {
             "the last rollout is not finished: {state}", "wait until the rollout is finished";
         /// The operator has not started the rollout, and only `metadata.managedFields` shows for how long.
         AgeUnknown = "age-unknown",
-            "the operator has not started the rollout, and the object does not show since when",
+            "the operator has not started the rollout, and without metadata.managedFields the \
+             object does not show how long the rollout has been pending",
             "check that the operator runs, or export the objects with --show-managed-fields";
         /// The last rollout failed, takes too long, or left something unhealthy.
         RolloutFailed {
             /// The state of the rollout.
             state: String,
         } = "rollout-failed",
-            "the last rollout needs attention: {state}", "find and remove the cause first";
+            "the last rollout needs attention: {state}",
+            "first find and fix what is wrong with that rollout";
         /// The last rollout of a node pool failed, takes too long, or left nodes unhealthy.
         PoolFailed {
             /// The state of the rollout.
             state: String,
         } = "pool-failed",
             "the last rollout needs attention: {state}",
-            "find and remove the cause; other pools do not get the same release unless you accept this rule";
+            "find and fix what is wrong with the rollout of this pool; other pools do not get the \
+             same release unless you accept this rule";
         /// The object does not prove that the last rollout is finished.
         RolloutUnproven {
             /// The checks that did not pass.
             missing: String,
         } = "rollout-unproven",
-            "the object does not prove that the last rollout is finished: {missing}",
-            "wait until the operator reports this; use the complete object, with its metadata and status";
+            "the object's status does not confirm that the last rollout is finished; these checks \
+             did not pass: {missing}",
+            "wait until the operator reports the rollout as finished; make sure that the input \
+             has the complete object, with its metadata and status";
         /// The operators inside the cluster wait for nodes.
         NoNodes = "no-nodes",
             "the cluster has no nodes: its control plane works, but the operators inside the cluster cannot finish an upgrade",
@@ -173,7 +184,8 @@ crate::rules! {
             /// The architecture of the running release, or `multi`.
             running: String,
         } = "architecture-changes",
-            "the image is for {image}, and the control plane runs one for {running}",
+            "the release image is for the architecture {image}, but the control plane runs an \
+             image for {running}",
             "use the image for {running}";
         /// The image does not run on the nodes of the pool.
         WrongArchitecture {
@@ -244,7 +256,9 @@ crate::rules! {
             /// The condition `ClusterVersionUpgradeable`.
             condition: String,
         } = "not-upgradeable",
-            "{condition}", "do what the message says; patch releases are allowed meanwhile";
+            "{condition}",
+            "resolve what the condition reports before a minor upgrade; patch releases are \
+             allowed meanwhile";
         /// The cluster does not report whether it can get a new minor version.
         UpgradeableUnknown = "upgradeable-unknown",
             "the condition ClusterVersionUpgradeable is missing",
@@ -254,7 +268,8 @@ crate::rules! {
             /// The image in the annotation.
             annotation: String,
         } = "stale-force-annotation",
-            "the annotation names {annotation}; while the cluster is not upgradeable, this blocks every other release",
+            "the annotation forces an upgrade to another image, {annotation}; while the cluster \
+             is not upgradeable, the annotation blocks every other release",
             "remove the annotation";
         /// The annotation `force-upgrade-to` overrides `ClusterVersionUpgradeable`.
         Forced {
@@ -276,7 +291,8 @@ crate::rules! {
             image: String,
         } = "control-plane-pinned",
             "the control plane would stay at {image}",
-            "if it is older than the target and nothing else is refused, remove spec.controlPlaneRelease in the same write that sets spec.release";
+            "if that release is older than the target and no other rule refuses the upgrade, \
+             remove spec.controlPlaneRelease in the same write that sets spec.release";
         /// An annotation sets images of the control plane, which the upgrade would not change.
         ImagesPinned {
             /// The images in the annotation.
@@ -318,28 +334,33 @@ crate::rules! {
             /// The platform.
             platform: PlatformType,
         } = "undocumented-platform",
-            "the documentation of 4.15 does not cover updates on {platform}", "ask the vendor's support before you upgrade";
+            "the documentation of OpenShift 4.15 does not cover updates of hosted clusters on \
+             {platform}", "ask the vendor's support before you upgrade";
 
         /// `HyperShift` only replaces the machines of the pool that a person deletes.
         OnDelete = "on-delete",
             "the nodes keep their release until somebody deletes their machines",
-            "unless a controller replaces them, delete the machines one by one after the step of this pool";
+            "unless a controller replaces them, delete the machines one by one after the upgrade \
+             has set the new release on this pool";
         /// The `StatefulSet` controller restarts a healthy member without waiting for the others, and etcd then loses its quorum.
         EtcdMemberDown = "etcd-member-down",
-            "a member of etcd is not ready, so the restart of the others would stop the API",
+            "a member of etcd is not ready, so etcd would lose quorum and the API would stop when \
+             the upgrade restarts the other members",
             "wait if etcd is being restarted; otherwise repair the pods of the StatefulSet etcd";
         /// The `StatefulSet` `etcd` was not given.
         EtcdUnknown = "etcd-unknown",
             "the input does not show whether all members of etcd are ready",
-            "add the StatefulSet etcd to the input, or look at its pods before the first step";
+            "add the StatefulSet etcd to the input, or check that its pods are ready before you \
+             start the upgrade";
         /// The cluster keeps some resources in further etcd clusters, which the check does not read.
         ShardsUnknown = "shards-unknown",
             "the check does not see whether all members of etcd's shards are ready",
-            "look at the pods of the StatefulSets etcd-… before the first step";
+            "check that the pods of the StatefulSets etcd-… are ready before you start the upgrade";
         /// The configuration of the nodes names an image of the control plane, if they reach the API server through a proxy.
         ProxyRollsNodes = "proxy-rolls-nodes",
-            "the cluster uses a proxy, so the step of the control plane may roll the nodes of all pools at once",
-            "plan that step as a rollout of nodes";
+            "the cluster uses a proxy, so the upgrade of the control plane may roll the nodes of \
+             all pools at once",
+            "prepare for a rollout of the nodes when you upgrade the control plane";
         /// On the platforms `None` and `IBMCloud`, `HyperShift` reports the version in the spec, and never looks at the nodes.
         /// The nodes of Karpenter belong to no pool, and can be pinned to an old release.
         NodesUnknown = "nodes-unknown",
@@ -358,7 +379,9 @@ crate::rules! {
             image: String,
         } = "pool-release-unknown",
             "the nodes may get {image}, whose version is not known, so the target could be older",
-            "name this image and its version as an intermediate release, or check again when the pool runs the release of its spec";
+            "specify this image and its version as an intermediate release, so that the check can \
+             compare its version with the target, or check again when the pool runs the release \
+             of its spec";
         /// The nodes are newer than the control plane.
         PoolAhead {
             /// The version of the nodes.
@@ -466,7 +489,8 @@ crate::rules! {
             /// The image of the release.
             image: String,
         } = "release-taken-back",
-            "{image} has failed here and was rolled back, so no cluster takes another step",
+            "{image} has failed on this object and was rolled back, so the upgrade does not \
+             continue on any cluster",
             "choose another target, or remove the annotation hcp/upgrade-failed to try again";
         /// The Deployment of the operator has no ready pod.
         OperatorDown = "operator-down",
@@ -484,7 +508,8 @@ crate::rules! {
             /// The target of the other upgrade.
             to: ReleaseVersion,
         } = "other-upgrade",
-            "an upgrade of this cluster to {to} is unfinished, and an upgrade to another target replaces its record",
+            "an upgrade of this cluster to {to} is unfinished, and an upgrade to another target \
+             overwrites its record in the annotation hcp/upgrade",
             "if a process or a controller still runs the upgrade to {to}, stop it first, because two upgrades ignore each other's waves and soak times";
     }
 }

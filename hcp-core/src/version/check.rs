@@ -69,7 +69,8 @@ crate::rules! {
             /// The version in the tag.
             version: String,
         } = "skew-tag-unverified",
-            "the version {version} is that of the tag, but the digest decides what runs",
+            "the version {version} was read from the image's tag, but the image also has a \
+             digest, which decides what runs",
             "check that the digest belongs to this tag";
         /// The API servers of a cluster differ by more than one minor version.
         ServersApart {
@@ -105,7 +106,7 @@ crate::rules! {
             count: usize,
         } = "skew-kube-proxy-unknown",
             "kube-proxy was not checked on {count} of the nodes, because its version is unknown: \
-             no such pod of kube-system was read, and no version was given",
+             no kube-proxy pod of these nodes was read from kube-system, and no version was given",
             "if the cluster runs kube-proxy in pods, add those pods, or the permission to list them";
         /// The input has no API server or no node, so nothing was compared.
         ComponentMissing {

@@ -63,7 +63,7 @@ impl ClusterVersions {
             self.skip(Severity::Notice, &place(0), "the file has no content");
         } else if let Some(line) = unread.into_iter().min() {
             let severity = if file.is_named() { Severity::Warning } else { Severity::Notice };
-            self.skip(severity, &place(line), "it is no object, table of nodes or version");
+            self.skip(severity, &place(line), "it is not an object, a table of nodes or a version");
         }
         Ok(())
     }

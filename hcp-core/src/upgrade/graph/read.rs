@@ -140,7 +140,7 @@ impl UpdateGraph {
 impl Answer {
     fn check(&self) -> Result<(), String> {
         if let Some(version) = self.version.filter(|version| *version != 1) {
-            return Err(format!("has the format {version}, and only 1 is known"));
+            return Err(format!("has format version {version}, but only 1 is supported"));
         }
         let count = self.nodes.len();
         if count == 0 {

@@ -104,7 +104,7 @@ impl Judge<'_> {
             None => UpgradeRule::PoolReleaseUnknown { image: image.clone() },
             Some(wanted) if wanted.minor() == minor && (is_early || wanted != *to.version()) => {
                 let cause = format!(
-                    "the step of the cluster to {} would start the rollout of this pool",
+                    "upgrading the control plane to {} would start the rollout of this pool",
                     to.version()
                 );
                 UpgradeRule::SpecNotAllowed { running, wanted, cause }
