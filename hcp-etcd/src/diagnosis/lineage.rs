@@ -210,7 +210,8 @@ impl fmt::Display for LostHistory {
                 write!(f, "members that now run with another data directory or volume than before: {members}")
             }
             Self::Overwritten => f.write_str(
-                "the members' databases differed, and members may have copied the corrupt database since",
+                "the members' databases differed earlier, and a corrupt database may since have \
+                 been copied to other members",
             ),
             Self::Incomplete { member, revision, cluster } => write!(
                 f,

@@ -149,7 +149,8 @@ impl Files {
         self.content.get(key).map(Vec::as_slice).ok_or_else(|| KubeError::Unsuitable {
             object: self.object.clone(),
             problem: format!(
-                "lacks the key {key}, and has only [{}]; name the key with the {what}, or another object",
+                "lacks the key {key}, and has only [{}]; name the key that holds the {what}, or \
+                 name another object",
                 self.content.keys().cloned().collect::<Vec<_>>().join(", ")
             ),
         })
@@ -189,8 +190,8 @@ mod tests {
     fn a_missing_key_is_reported_with_the_existing_ones() {
         assert_eq!(
             pick("ca.crt cert.pem", ["", "", ""]).unwrap_err().to_string(),
-            "Secret a lacks the key tls.crt, and has only [ca.crt, cert.pem]; name the key with \
-             the client certificate, or another object"
+            "Secret a lacks the key tls.crt, and has only [ca.crt, cert.pem]; name the key that \
+             holds the client certificate, or name another object"
         );
     }
 }

@@ -356,8 +356,8 @@ impl fmt::Display for Reason {
             ),
             Self::UnseenVoters { healthy, quorum } => write!(
                 f,
-                "there is a quorum of {quorum}, but only {healthy} of its members can be reached: \
-                 check the network from this program to the other members"
+                "etcd has a quorum, which needs {quorum} voters, but this program sees only \
+                 {healthy} as healthy: check the network from this program to the other members"
             ),
             Self::QuorumLost { since } => {
                 write!(f, "no linearizable read has succeeded since {}", whole_seconds(*since))
