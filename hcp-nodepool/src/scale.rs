@@ -15,7 +15,8 @@ pub const BEFORE_ZERO: &str = "hcp-nodepool/before-zero";
 /// An annotation [`BEFORE_ZERO`] that cannot be read.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "NodePool {pool}: annotation {BEFORE_ZERO} is {text:?}; scale the pool by hand and remove the annotation"
+    "NodePool {pool}: annotation {BEFORE_ZERO} is {text:?}, which cannot be read as the pool's \
+     size before it was scaled to zero; scale the pool by hand and remove the annotation"
 )]
 #[non_exhaustive]
 pub struct BeforeZeroError {

@@ -177,7 +177,7 @@ pub(crate) const CLUSTER: &[Field] = &[
     nothing("/spec/configuration/operatorhub", PLANE),
     nothing("/metadata/annotations/hypershift.openshift.io~1cleanup-cloud-resources", PLANE),
     TAGS,
-    nothing("/spec/networking/machineNetwork", "nodes get it only with a proxy"),
+    nothing("/spec/networking/machineNetwork", "it affects nodes only if a proxy is configured"),
     nothing("/metadata/annotations/hypershift.openshift.io~1restart-date", PLANE),
     nothing("/metadata/annotations/hypershift.openshift.io~1force-upgrade-to", PLANE),
     unknown("/spec"),

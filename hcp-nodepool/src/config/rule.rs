@@ -26,7 +26,8 @@ hcp_core::rules! {
             /// The effect on the manifest.
             effect: &'static str,
         } = "field-unknown",
-            "no field of {kind} is known by this name; if there is none, {effect}",
+            "this program knows no such field in {kind}; unless a newer release has added the \
+             field, {effect}",
             "correct the name, or remove the field";
         /// The value has the wrong type or form.
         Value {
@@ -42,6 +43,7 @@ hcp_core::rules! {
         Refused {
             /// The mistake, and its remedy.
             cause: String,
-        } = "manifest-refused", "{cause}", "until then, a pool with this ConfigMap gets no update";
+        } = "manifest-refused", "{cause}", "until this is corrected, a pool that uses this \
+            ConfigMap gets no update";
     }
 }

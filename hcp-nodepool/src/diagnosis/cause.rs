@@ -179,7 +179,8 @@ impl Rule for Cause {
         Cow::Borrowed(match self {
             Self::Refused { .. } => "correct the NodePool, or the object that the message names",
             Self::Paused { .. } => {
-                "find out who needs the pause; a move, restore or recovery ends its own pause, so let that run finish"
+                "find out who needs the pause; if a cluster move, restore or recovery has set it, \
+                 let that operation finish, and it ends the pause itself"
             }
             Self::HeldByRestore => {
                 "when the restore has ended, restart the kubelet, and run `hcpctl remedy release-machines <CLUSTER>`"
@@ -198,11 +199,13 @@ impl Rule for Cause {
             Self::NoController => {
                 "run the controller for this cluster, or give the pool back to HyperShift"
             }
-            Self::Controller { .. } => "follow the message, or read the log of the controller",
+            Self::Controller { .. } => "follow the advice in this report, or read the log of the \
+                hcp-nodepool controller",
             Self::Quota { .. } => "raise the quota, or roll with maxSurge 0 and maxUnavailable 1",
             Self::Instance { .. } => "read the log of capi-provider in the control-plane namespace",
             Self::InstanceFailed { .. } => {
-                "remove the cause, and delete the machine to get a new one"
+                "fix the error that the infrastructure provider reports, and delete the machine to \
+                 get a new one"
             }
             Self::Ignition => {
                 "read the console log of the instance; check DNS, proxy and firewall between the instance and the ignition endpoint"

@@ -22,7 +22,10 @@ pub(super) async fn waits_for(node: &Node, is_server: &Selects, client: &Client)
             Ok(_) => {}
             Err(error) => tracing::warn!(
                 error = &error as &dyn Error,
-                "cannot list the pods that answer a check before the drain (a gate), so the check counts as failed and the drain waits"
+                "a check after the drain (a gate) cannot reach its server, such as Prometheus, and \
+                 the server's pods cannot be listed; the check counts as failed unless these pods \
+                 are found to be waiting for the drained node; check the connection to the API \
+                 server, and the permission to list pods"
             ),
         }
     }

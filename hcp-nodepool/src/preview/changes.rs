@@ -154,7 +154,9 @@ fn check_comparable(
         pool.annotations().get(REPLICAS).is_some_and(|it| has_own || it.parse::<u32>().is_err())
     };
     if is_refused(new) && !is_refused(old) {
-        let problem = "the controller would refuse the pool; scale it with a number here, and keep spec.replicas at 0";
+        let problem = "the hcp-nodepool controller would refuse the pool; write the number of \
+                       nodes in this annotation, keep spec.replicas at 0, and do not set \
+                       spec.autoScaling";
         return Err(StrategyError::new(new, REPLICAS, &problem).into());
     }
     Ok(())
@@ -231,13 +233,14 @@ fn side_effects(
         changes.push(Change { effect, what, object, path: JsonPath::fields(path), why: None });
     };
     if has_rule_for_all(before, old)? && !has_rule_for_all(after, new)? {
-        let what = "nodes roll if the tuning has ever had kernel arguments, because no rule without `match` is left";
+        let what = "nodes roll if the tuning has ever had kernel arguments, because no Tuned \
+                    `recommend` entry without `match` is left";
         add(Effect::Unknown, what, "spec.tuningConfig");
     }
     if self::update(old).is_ok_and(|it| it == Update::OnDelete) && update != Update::OnDelete {
         add(
             Effect::Unknown,
-            "nodes that are outdated no longer wait for a person",
+            "the strategy OnDelete ends, so outdated nodes no longer wait for a manual deletion",
             "spec.management",
         );
     }

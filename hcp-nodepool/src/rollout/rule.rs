@@ -303,20 +303,25 @@ impl Rule for RolloutRule {
                 starts no such daemon for this pool",
             Self::AutoscalerMayDrain => "set the NodePool's spec.autoScaling.min to the value of \
                 spec.autoScaling.max until the rollout has finished",
-            Self::WaitsFor { .. } => "look at the node's Machine if this takes long",
+            Self::WaitsFor { .. } => "if this takes long, read the conditions and events of the \
+                node, and of its Machine if it has one",
             Self::ControlPlane { .. } => "if this lasts, bring the awaited control-plane node back into \
                 service (ready, healthy and uncordoned)",
             Self::PodsProtected { .. } => "save the data of these pods, and delete the pods",
             Self::PodsStay { .. } => "expect downtime of these pods if the node reboots",
-            Self::VolumesAttached { .. } => "if the pods of these volumes do not start elsewhere, check the storage driver",
+            Self::VolumesAttached { .. } => "if the pods that use these volumes do not start on \
+                another node, check the storage driver",
             Self::UpdateRepeated { .. } => "if the node is still working on the first update request, \
                 raise the timeout with `with_lost_update_timeout`",
-            Self::OtherReplica => "wait; the lock of a killed replica of this program expires after 30 seconds",
+            Self::OtherReplica => "wait for the next attempt; if a replica was killed while it held \
+                the lock, the lock expires after 30 seconds",
             Self::WorkloadDegraded { .. } => "if this lasts, repair these pods; do not loosen the PodDisruptionBudget, which protects the remaining pods",
             Self::DrainHopeless { .. } => "add a node for these pods; if an autoscaler would add the \
                 node, use `without(Precaution::RefuseHopeless)`; or accept the downtime of these pods, \
                 and leave them on the node with `with_spared_pods`",
-            Self::DrainPostponed { .. } => "remove that cause: repair or move these pods, or correct their PodDisruptionBudget; other nodes are drained first",
+            Self::DrainPostponed { .. } => "if pods block the drain, repair or move them, or correct \
+                their PodDisruptionBudget; if a gate (a check that guards each drain) is closed, \
+                fix what it reports; other nodes are drained first",
             Self::WorkloadDown { is_awaited: true, .. } => "if this lasts, repair the workload, or exempt it with `with_exempt_pods`; no further node is drained until then",
             Self::WorkloadDown { .. } => "check the workload; the rollout does not wait for it, because it has no PodDisruptionBudget",
             Self::WorkloadUnchecked { .. } => "check that the workload was scaled down on purpose; with the permission `get` for Deployments, StatefulSets and ReplicaSets, the rollout reads their replica counts itself",
@@ -377,8 +382,8 @@ impl fmt::Display for RolloutRule {
             Self::VolumesAttached { node, volumes, until } => {
                 write!(
                     f,
-                    "{node} still has volumes attached, and its update waits for them to detach, at most \
-                     until {until:.0}: {}",
+                    "{node} is drained, but these volumes are still attached to it: {}; the \
+                     deadline for them to detach is {until:.0}, after which they are not waited for",
                     few(volumes)
                 )
             }
@@ -389,7 +394,9 @@ impl fmt::Display for RolloutRule {
                 )
             }
             Self::OtherReplica => {
-                f.write_str("another replica of this program holds the lock, and performs this step of the rollout")
+                f.write_str("this step has to wait: another replica of this program holds the \
+                    rollout's lock, or another client has just changed the same Kubernetes object \
+                    (a write conflict)")
             }
             Self::WorkloadDegraded { budget, pods } => {
                 write!(f, "PodDisruptionBudget {budget} has fewer ready pods than before")?;
@@ -408,7 +415,7 @@ impl fmt::Display for RolloutRule {
             }
             Self::AutoscalerMayDrain => f.write_str(
                 "if the autoscaler scales the pool down during the rollout, Cluster API drains an old \
-                 node at once, even if the autoscaler has chosen a new node",
+                 node at once, even if the autoscaler has chosen to remove a new node",
             ),
             Self::Paused { by } => write!(f, "paused by {by}"),
             Self::WindowClosed { opens } => {

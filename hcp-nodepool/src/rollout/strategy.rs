@@ -236,7 +236,8 @@ impl Strategy {
                     return Err(StrategyError::new(
                         pool,
                         STARTUP_TIMEOUT,
-                        &"new machines need a deadline; write a long startup timeout, such as 24h",
+                        &"the timeout must be above 0, because new machines need a deadline; write \
+                          a long startup timeout, such as 24h",
                     ));
                 }
                 startup.unwrap_or(strategy.deadline)

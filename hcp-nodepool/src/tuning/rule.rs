@@ -47,7 +47,8 @@ hcp_core::rules! {
             profile: String,
         } = "profile-arguments-ignored",
             "HyperShift ignores the kernel arguments of profile {profile}, because labels select it",
-            "remove match and give these nodes a pool of their own";
+            "remove `match` from the profile's `recommend` entry, and give these nodes a pool of \
+             their own";
         /// A pool may have one `KubeletConfig` or `PerformanceProfile`.
         SeveralKubeletConfigs = "several-kubelet-configs",
             "the pool has more than one KubeletConfig or PerformanceProfile, and HyperShift stops all its updates",

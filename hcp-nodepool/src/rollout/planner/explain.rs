@@ -56,7 +56,7 @@ impl Awaited {
             Self::Down => "is not ready any more",
             Self::Unhealthy => "is ready, but not healthy",
             Self::RefusingPods => "is ready, but accepts no pods",
-            Self::Soaking => "is ready, but not for long enough",
+            Self::Soaking => "is ready, but not for long enough to count as available (soak time)",
             Self::KeptForRollback => {
                 "is drained, and is kept for a rollback until the new nodes have proved to be healthy"
             }
