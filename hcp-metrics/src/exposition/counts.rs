@@ -76,7 +76,11 @@ impl Counts {
     /// Describes the properties of Prometheus on which the stored histograms depend. A request does not show these properties.
     pub(crate) fn histogram_warnings(&self) -> [Option<&'static str>; 2] {
         [
-            self.loses_type.then_some("a renamed histogram loses its TYPE and HELP lines, so Prometheus cannot apply convert_classic_histograms_to_nhcb; if you use that setting, rename the histogram in Prometheus instead; for Prometheus 2, set LabelCompat::Raw or prometheus2, or the bound 1 is stored as 1.0"),
+            self.loses_type.then_some("a renamed histogram loses its TYPE and HELP lines, so \
+                Prometheus cannot apply convert_classic_histograms_to_nhcb; if you use that \
+                setting, rename the histogram in Prometheus instead; with Prometheus 2, set \
+                LabelCompat::Raw or the option prometheus2 in the filter, because otherwise a \
+                bucket bound such as le=1 is stored as le=1.0"),
             self.splits_native.then_some("the rules split the classic series off a native histogram, so Prometheus stores these series even without always_scrape_classic_histograms; if that setting is off in Prometheus, turn it off in the filter, too"),
         ]
     }
@@ -90,7 +94,9 @@ impl Counts {
                 self.collision_names.join(", ").escape_debug()
             ))
         } else {
-            (*collisions_unchecked > 0).then(|| format!("samples that were not checked for equal labels, because too many series are kept: {collisions_unchecked}"))
+            (*collisions_unchecked > 0).then(|| format!("samples that were not checked for \
+                duplicates (series with identical labels), because the rules keep more series \
+                than this check can track: {collisions_unchecked}"))
         }
     }
 }

@@ -100,7 +100,8 @@ impl ErrorKind {
             Self::ExpectedMetadataName => "a metric name must follow HELP, TYPE and UNIT",
             Self::ExpectedMetadataText => "a space and a text must follow the metric name",
             Self::UnknownType => "this format has no such metric type",
-            Self::UnitNotSuffix => "the name of a family must end with an underscore and its unit",
+            Self::UnitNotSuffix => "the metric name in a UNIT line must end with an underscore \
+                and the unit",
             Self::InvalidUtf8 => "text must be UTF-8",
             Self::ExpectedLabelName => "expected a label name or a closing brace",
             Self::ExpectedEqual => "an equals sign must follow a label name",
@@ -133,7 +134,7 @@ impl ErrorKind {
             Self::TooManyLabels => {
                 "rules that change labels accept at most 1,000 labels per series"
             }
-            Self::TooManySumInputs => "the sums have more input series than their memory allows",
+            Self::TooManySumInputs => "the number of series to sum exceeds the limit",
         }
     }
 

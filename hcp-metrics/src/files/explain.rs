@@ -76,7 +76,8 @@ impl fmt::Display for SeriesExplanation {
         self.added_later.iter().try_for_each(|name| {
             writeln!(
                 f,
-                "Prometheus adds its own {name} after these rules, so that series stays unchanged"
+                "Prometheus generates its own series {name} after it has applied these rules, so \
+                 the rules do not affect the generated series"
             )
         })
     }

@@ -185,14 +185,18 @@ hcp_core::rules! {
         } = "unreadable-rules", "{message}", "{remedy}";
         /// The rules are a list without a component. Prometheus can use such a list, but HyperShift cannot.
         NoComponent = "no-component",
-            "HyperShift cannot read a list of rules without a component", "only for the ConfigMap sre-metric-set, write a line such as `etcd:` above the list, and spell the keys `sourceLabels` and `targetLabel`";
+            "HyperShift cannot read a list of rules without a component", "if these rules are \
+             meant for the ConfigMap sre-metric-set, write a line such as `etcd:` above the list, \
+             and spell the keys `sourceLabels` and `targetLabel`";
         /// The payload has too many series to find all collisions.
         CollisionsUnchecked {
             /// The number of series that were not compared with all later series.
             series: usize,
         } = "collisions-unchecked",
-            "the payload is too large to find all series that the rules make equal; series that were not compared with all others: {series}",
-            "filter the payload and read the count of collisions, because the filter compares up to 900,000 series";
+            "the payload is too large to find all series to which the rules give identical \
+             labels; series that were not compared with all others: {series}",
+            "run the payload through the metrics filter, which compares up to 900,000 series, and \
+             read the number of collisions that it reports";
         /// The replacement refers to a group that the regex lacks.
         MissingGroup {
             /// The name or the number of the group.
@@ -224,7 +228,8 @@ hcp_core::rules! {
             /// The label.
             label: String,
         } = "unknown-target-label",
-            "the rule reads the label {label} of the target, whose value is not known, so Prometheus can keep other series",
+            "the rule reads the target label {label}, whose value is not known, so the series \
+             that Prometheus keeps may differ from this result",
             "give the value with --target-label {label}=VALUE";
         /// Rules have a form that is not supported.
         UnsupportedForm {
@@ -235,7 +240,8 @@ hcp_core::rules! {
         CanSum {
             /// The flag that names these families.
             flag: String,
-        } = "can-sum", "the series that the rule makes equal can be added up", "apply the rules in the proxy, with {flag}";
+        } = "can-sum", "the rule gives several series identical labels, and these series can be \
+            summed into one", "apply the rules in the proxy, with {flag}";
         /// A family that is named for sums cannot be summed.
         CannotSum {
             /// A description of the problem.
@@ -252,8 +258,10 @@ hcp_core::rules! {
         } = "doubtful-sum", "{message}", "{remedy}";
         /// Only the proxy and the layer add up series.
         SumsNeedProxy = "sums-need-proxy",
-            "Prometheus alone does not add up series, but keeps only the first of equal series",
-            "apply these rules in the proxy or the layer, and not in Prometheus";
+            "Prometheus alone does not add up series, but keeps only the first of several series \
+             with identical labels",
+            "apply these rules in the metrics proxy or in the library's FilterLayer, and not in \
+             Prometheus";
         /// Without a payload, the types of the summed families are not known.
         SumsUnchecked = "sums-unchecked",
             "the types and the buckets of the summed families were not checked", "give a payload";

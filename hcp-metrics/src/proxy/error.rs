@@ -37,7 +37,9 @@ pub enum ScrapeError {
     Status(u16),
     /// The content type was not one of a metrics format.
     #[error(
-        "the target responded with the content type `{0}`, which is not a metrics format; check the path, or set a fallback format, as prometheus2 does"
+        "the target responded with the content type `{0}`, which is not a metrics format; check \
+         the path, or set a fallback format in the proxy (the option prometheus2 falls back to \
+         the text format)"
     )]
     ContentType(String),
     /// The content encoding was neither gzip nor identity.

@@ -152,7 +152,9 @@ impl Breaks {
             let names = self.for_targets.join(", ");
             writeln!(
                 f,
-                "not checked: the loss of the targets that these lists drop or no longer discover: {}; Prometheus shows them under \"Service discovery\"",
+                "not checked: whether queries need targets that these jobs or rule lists may drop \
+                 or no longer discover: {}; Prometheus shows dropped targets under \
+                 \"Service discovery\"",
                 Printable::new(&names)
             )?;
         }
@@ -161,7 +163,8 @@ impl Breaks {
             let names = Printable::new(&names);
             writeln!(
                 f,
-                "not checked: the limits for the discovered targets and their labels in {names}"
+                "not checked: whether discovered targets exceed the target limit or the label \
+                 limits of {names}"
             )?;
         }
         if !self.without_payload.is_empty() {
@@ -174,7 +177,8 @@ impl Breaks {
         if !self.foreign.is_empty() {
             let names = other_targets::shortened(&self.foreign, most).join(", ");
             let names = Printable::new(&names);
-            writeln!(f, "not checked, because they seem to belong to other exporters: {names}")?;
+            writeln!(f, "not checked, because these metrics are in no payload and seem to belong \
+                to other exporters: {names}")?;
         }
         other_targets::write(f, "not checked", &self.other_targets, most)?;
         passed_over::write(f, &self.passed_over)?;
@@ -223,7 +227,8 @@ impl fmt::Display for Break {
             Harm::TargetDropped => return write!(f, "{selector}, but {rule} drops a whole target"),
             Harm::OverLimit => return write!(f, "{selector}, but {rule} exceeds a limit"),
             Harm::TargetRemoved => {
-                return write!(f, "{selector}, but {rule} lacks a target of the base");
+                return write!(f, "{selector}, but {rule} lacks a target that the base (old) \
+                    configuration has");
             }
             Harm::MissingLabel(label) => {
                 let label = Printable::new(label);
@@ -236,13 +241,16 @@ impl fmt::Display for Break {
                 let label = Printable::new(label);
                 return write!(
                     f,
-                    "{selector}, whose label {label} in {rule} differs from the base"
+                    "{selector}, whose label {label} in {rule} differs from the base (old) \
+                     configuration"
                 );
             }
             Harm::Summed => {
                 return write!(
                     f,
-                    "{selector}, whose totals in {rule} begin at zero; use sum over rate, irate or increase"
+                    "{selector}, but in {rule} its series are summed into counters that begin \
+                     at zero, so only their rates stay correct; in the query, use sum over \
+                     rate, irate or increase"
                 );
             }
             Harm::ScrapeFails => {

@@ -9,7 +9,9 @@ use crate::sets::Component;
 #[non_exhaustive]
 pub enum UsageError {
     /// Queries could need any series.
-    #[error("{}no set is safe for these queries; correct them, or allow guessing the metric names from their text", lines(.0))]
+    #[error("{}cannot derive which metrics to keep, because these queries were not understood and \
+        could need any series; correct the queries, or allow guessing the metric names from their \
+        text", lines(.0))]
     NotUnderstood(Vec<NotUnderstood>),
     /// There is no payload.
     #[error("there is no payload; give the output of /metrics for each component")]
@@ -18,7 +20,8 @@ pub enum UsageError {
     #[error("the payload of {0} has no samples; give the output of its /metrics")]
     EmptyPayload(Component),
     /// HyperShift takes no rules for the component from the SRE configuration.
-    #[error("HyperShift uses no list of rules for {0} itself; leave its payload out")]
+    #[error("HyperShift never uses relabel rules that are written for {0} in the SRE metrics set; \
+        leave out the payload of this component")]
     NotConfigurable(Component),
     /// The rules of a component are invalid.
     #[error("the rules of {0} are invalid: {1}")]

@@ -194,7 +194,8 @@ impl Found {
         if key == "match[]" {
             add(UserKind::Federation, parse(text));
         } else if has(&["match[]=", "match%5B%5D="]) {
-            let cause = "the selectors of a federation are in a URL; give them under params";
+            let cause = "the match[] selectors for federation are inside a URL, where they are \
+                not read; list them under params in the scrape configuration";
             add(UserKind::Federation, Err(Obstacle::Syntax(cause.to_owned())));
         } else if QUERY_KEYS.iter().any(|ending| key.ends_with(ending)) && !has(&SURE_MARKS) {
             let selectors = parse(text);

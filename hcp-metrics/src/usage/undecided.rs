@@ -65,10 +65,12 @@ impl fmt::Display for Undecided {
         write!(f, "{component} ")?;
         match &self.doubt {
             Doubt::LabelMayDiffer(label) => {
-                write!(f, "may give its label {} other values than the base", Printable::new(label))
+                write!(f, "may give its label {} other values than the base (old) \
+                    configuration", Printable::new(label))
             }
             Doubt::OtherUrl => f.write_str(
-                "scrapes another URL than the base; save a payload from the new URL, and run breaks without a base",
+                "scrapes another URL than in the base (old) configuration; save a payload from \
+                 the new URL, and repeat this check with that payload and without a base configuration",
             ),
             Doubt::LongerInterval => f.write_str(
                 "may get too few samples with its new scrape interval; \
@@ -87,9 +89,11 @@ impl fmt::Display for Undecided {
                 Printable::new(label)
             ),
             Doubt::OtherComponent => f.write_str(
-                "affects the metric if this component exposes it, too; give the label job of the target",
+                "affects the metric if this component also exposes it (only another component's \
+                 payload has the metric); give the value of the target's job label",
             ),
-            Doubt::NotFollowed => f.write_str("cannot be checked for series that appear later"),
+            Doubt::NotFollowed => f.write_str("cannot be checked for series that are not in the \
+                payload but may appear later"),
         }
     }
 }

@@ -114,7 +114,8 @@ fn families(subject: &Subject<'_>, counts: &RuleTally, findings: &mut Findings) 
     }
     if let Some(families) = counts.renamed_into_sums.describe() {
         let message = format!("the rule renames series of {families} into a summed family");
-        let remedy = "rename the series in Prometheus, after the sums";
+        let remedy = "move the renaming rule to Prometheus, so that it runs after the series are \
+            summed";
         findings.add(Severity::Refusal, place, Lint::CannotSum { message, remedy });
     }
 }

@@ -144,7 +144,7 @@ impl Rule {
     }
 }
 
-const REPORT: &str = "please report this error; rules can always be written";
+const REPORT: &str = "this is a bug, because serializing rules should never fail; please report it";
 
 #[derive(Serialize)]
 #[serde(untagged)]
