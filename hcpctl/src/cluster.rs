@@ -91,7 +91,7 @@ impl Kube {
         let wrong = |problem: &str| Err(WrongName(format!("{text:?} {problem}")).into());
         let (namespace, name) = match (text.split_once('/'), self.namespace.as_deref()) {
             (Some((own, _)), Some(flag)) if own != flag => {
-                return wrong("is not in the namespace of -n; leave out -n");
+                return wrong("names a different namespace than -n does; leave out -n");
             }
             (Some(both), _) => both,
             (None, Some(namespace)) => (namespace, text),

@@ -36,7 +36,8 @@ pub(crate) fn resume_hint() -> &'static str {
 pub(crate) fn hint_after(error: &RunbookError) -> &'static str {
     // The same command gets the same refusal, and only the remedy knows which way is still open.
     if matches!(error, RunbookError::Refused(_)) {
-        return "Follow the remedy above; unless the remedy names another way, then repeat this command";
+        return "Follow the remedy above. Then repeat this command, unless the remedy says to \
+            continue differently";
     }
     resume_hint()
 }

@@ -180,7 +180,7 @@ impl History {
         note(match changes.list.last() {
             Some(last) if selector.name.is_some() && last.key.resource == "namespaces" => {
                 let search = before_deletion(&store, &self.cluster, prefix, &changes.list);
-                match during("folding", Box::pin(search)).await {
+                match during("finding when the deletion began", Box::pin(search)).await {
                     Ok(Some(revision)) => {
                         format!(
                             "For the state before the namespace's deletion began, use --at {revision}."
@@ -260,7 +260,7 @@ impl Source {
     async fn fetch_at(&self, moment: Moment) -> Result<Objects> {
         let store = self.store.read()?;
         let folding = Box::pin(Objects::fetch_at(&store, &self.cluster, moment));
-        let (objects, Backup { revision, time, folded, .. }) = during("folding", folding).await?;
+        let (objects, Backup { revision, time, folded, .. }) = during("loading point-in-time data", folding).await?;
         note(format!("revision {revision}, with all writes before {time:.0}\n{}", lines(folded)));
         self.configure(objects)
     }

@@ -211,7 +211,8 @@ pub(crate) fn variable(name: &str) -> Option<String> {
 fn existing(config: &StoreConfig) -> Result<BackupStore> {
     let has_scheme = config.url.split('/').next().is_some_and(|first| first.contains(':'));
     if !has_scheme && !Path::new(&config.url).is_dir() {
-        bail!("there is no directory {:?}; check --store or HCP_STORE", config.url);
+        bail!("there is no directory {:?}, which is given as the backup store; check the path in \
+            --store, in HCP_STORE, or in store.url of the configuration file", config.url);
     }
     Ok(config.open()?)
 }
@@ -255,8 +256,9 @@ async fn newest(store: &BackupStore, cluster: &str) -> Result<Option<Backup>> {
     let spans = store.recorded(cluster, &listing.backups).await?.spans;
     if let Some(span) = spans.first().filter(|span| span.last_revision > backup.revision) {
         note(format!(
-            "note: this uses the backup {} with revision {}; changes are recorded up to revision {}; \
-             to include those changes, add --at latest, or make a backup from them: run `{}`",
+            "note: this command uses the backup {}, which ends at etcd revision {}; continuous \
+             backup has recorded later writes, up to revision {}; to include those writes, add \
+             --at latest (if this command has --at), or first save them as a new backup with `{}`",
             backup.id(),
             backup.revision,
             span.last_revision,
@@ -291,7 +293,7 @@ pub(crate) async fn find_or_fold(
 ) -> Result<(BackupStore, Backup)> {
     let Some(moment) = moment else { return Ok((store.clone(), find(store, cluster, id).await?)) };
     let chosen =
-        during("folding", Box::pin(store.choose(cluster, &DataChoice::At(moment)))).await?;
+        during("loading point-in-time data", Box::pin(store.choose(cluster, &DataChoice::At(moment)))).await?;
     chosen.warnings.iter().for_each(|warning| note(format!("warning: {warning}")));
     Ok((chosen.store, chosen.backup))
 }

@@ -25,7 +25,8 @@ use crate::output::{Output, lines, note};
 use crate::progress::{Bar, fitted};
 use crate::store::{Store, compare_settings};
 
-pub(crate) const CONTINUE: &str = "rollouts that have already started continue; for the remaining upgrade steps, \
+pub(crate) const CONTINUE: &str = "any control plane or node pool rollout that has already \
+    started keeps running in the cluster, but hcpctl starts no further upgrade steps; to resume, \
     run the same command again";
 
 #[derive(clap::Subcommand)]

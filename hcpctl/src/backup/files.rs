@@ -114,7 +114,7 @@ impl Export {
         let (store, backup) = self.store.backup(&name, self.backup.as_deref(), self.at).await?;
         if backup.has_attachment() {
             note(
-                "note: only the etcd snapshot is exported, not the Kubernetes objects and keys that this whole \
+                "note: only the etcd snapshot is exported, not the Kubernetes objects and keys that this \
                  backup also contains",
             );
         }

@@ -34,8 +34,9 @@ impl Choice {
             Self::Given(operator) => operator,
             Self::Next => {
                 let present = fleet.operator.context(
-                    "the present operator is not known without the ConfigMap \
-                     hypershift/supported-versions; name the next one, as in --operator 4.18",
+                    "the version of the installed HyperShift operator is not known without the \
+                     ConfigMap hypershift/supported-versions; name the operator version to check \
+                     against, as in --operator 4.18",
                 )?;
                 known(present.newest().plus(1))?
             }

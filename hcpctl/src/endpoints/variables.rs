@@ -61,7 +61,8 @@ impl Credentials {
             Ok(completed) if try_out(endpoints, &completed).await > access => Ok(completed),
             Ok(_) => {
                 note(
-                    "note: the credentials in ETCDCTL_* were tried, and are not used, because etcd allows no more with these credentials than without them",
+                    "note: the credentials in ETCDCTL_* were tried, and are not used, because \
+                     they give no additional access to etcd",
                 );
                 Ok(given)
             }

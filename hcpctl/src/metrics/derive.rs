@@ -51,7 +51,8 @@ impl Derive {
             )),
             (None, Some(active)) => note(active),
             (None, None) => note(format!(
-                "HyperShift reads the ConfigMap only for SRE; apply it, and then run:\n    {}",
+                "HyperShift reads this ConfigMap only if its metrics set is SRE; apply the \
+                 ConfigMap, and then run:\n    {}",
                 ActiveSet::operator_step(namespace)
             )),
         }
@@ -62,12 +63,15 @@ impl Derive {
 fn unseen_dashboards(usage: &Usage) -> &'static str {
     let has = |kind| usage.queries().iter().any(|query| query.user.kind == kind);
     match (has(UserKind::Panel), has(UserKind::Logged)) {
-        (_, true) => "not seen: dashboards that are neither in --queries nor in the query log",
+        (_, true) => "the rules do not take into account dashboards that are neither in --queries \
+            nor in the query log",
         (true, false) => {
-            "not seen: dashboards that are not in --queries; --query-log shows those in use"
+            "the rules do not take into account dashboards that are not in --queries; add \
+             --query-log to include the dashboards that are in use"
         }
         (false, false) => {
-            "warning: no dashboard was seen, so the rules can empty your panels; add --queries or --query-log"
+            "warning: no dashboard queries were found, so the rules may drop metrics that your \
+             dashboards need; add --queries or --query-log"
         }
     }
 }

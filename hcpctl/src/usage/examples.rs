@@ -36,7 +36,7 @@ pub(super) const EXAMPLES: &[(&str, &str, &str)] = &[
         "clusters/prod --dry-run"),
     ("etcd repair", "Replace a member that has failed for five minutes",
         "clusters/prod --replace-after 5m"),
-    ("etcd accept", "Show which members would count as right",
+    ("etcd accept", "Show the members whose data would be accepted as correct",
         "clusters/prod --dry-run"),
     ("etcd maintain", "Print the plan",
         "clusters/prod --dry-run"),
@@ -58,7 +58,7 @@ pub(super) const EXAMPLES: &[(&str, &str, &str)] = &[
         "clusters/prod deployment/web -n shop --for-apply"),
     ("backup salvage", "Compare the data of the members",
         "clusters/prod"),
-    ("backup salvage", "Save the member with the newest data",
+    ("backup salvage", "Make a backup from the member with the newest data",
         "clusters/prod --member etcd-0"),
     ("backup import", "A snapshot that etcdctl has saved two hours ago",
         "main snapshot.db --time now-2h"),
@@ -177,8 +177,8 @@ pub(super) const SIBLINGS: &[&[(&str, &str)]] = &[
     ],
     &[
         ("accept", "For a problem that the status shows"),
-        ("etcd accept", "For members of etcd whose history has changed"),
-        ("backup accept", "For a loss of data that the store has noticed"),
+        ("etcd accept", "For etcd members' data, as after a manual restore"),
+        ("backup accept", "For a data loss that a backup has detected"),
     ],
     &[("serve", "For hosted clusters"), ("etcd protect", "For an etcd without HyperShift")],
     &[

@@ -55,7 +55,7 @@ impl RuleReloader {
     pub(super) fn reload(&self, proxy: &ProxyService) -> bool {
         let rules = self.endpoint.reload();
         if let Err(error) = &rules {
-            tracing::warn!("cannot reload the rules; the old value stays in use: {error:#}");
+            tracing::warn!("cannot reload the rules; the previous rules stay in use: {error:#}");
         }
         self.apply(proxy);
         proxy.reload_certificates(None).is_empty() && rules.is_ok()

@@ -67,7 +67,8 @@ impl TargetFlags {
         for (name, file) in credentials {
             if file.is_some() && !listen.ip().is_loopback() {
                 note(format!(
-                    "warning: everybody who reaches --listen can read the target without its {name}"
+                    "warning: anyone who can connect to the --listen address can read the \
+                     target's metrics without having the target's {name}"
                 ));
             }
         }
