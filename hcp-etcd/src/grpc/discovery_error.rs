@@ -37,7 +37,8 @@ pub enum DiscoveryError {
     /// after `--force-new-cluster`.
     #[error(
         "{first} and {second} are not members of one cluster; name the endpoints of one cluster. \
-         If they should be one, it has split: stop all writers, and keep every data directory"
+         If both should be in the same cluster, that cluster has split (split brain): stop all \
+         writers, and keep every data directory"
     )]
     #[non_exhaustive]
     SeveralClusters {

@@ -148,7 +148,8 @@ pub struct ClientOptions {
 pub enum ClientError {
     /// A URL has the scheme `https`, but TLS material is missing.
     #[error(
-        "member {member} is reached by {url}, but no CA is given; give TLS material, or write the client URLs with http"
+        "member {member} is reached by {url}, but no CA is given; give a CA certificate, \
+         or write the client URLs with http"
     )]
     TlsMissing {
         /// The first member with such a URL.
@@ -158,7 +159,8 @@ pub enum ClientError {
     },
     /// There is TLS material, but a URL has the scheme `http`.
     #[error(
-        "member {member} is reached by {url}, which would not use the TLS material given; write the client URLs with https, or give none"
+        "member {member} is reached by {url}, which would not use the given TLS certificates; \
+         write the client URLs with https, or give no CA, client certificate or key"
     )]
     TlsUnused {
         /// The first member with such a URL.

@@ -71,7 +71,7 @@ impl Dial<'_> {
             Ok(Ok(verified)) => Ok(Stream::Tls(Box::new(verified))),
             Ok(Err(error)) => Err(classify::from_io(&error)),
             Err(_) => {
-                let message = format!("the TLS handshake of {} did not answer", self.url);
+                let message = format!("the TLS handshake with {} timed out", self.url);
                 Err(ProbeError::new(ProbeErrorKind::Timeout, message))
             }
         }

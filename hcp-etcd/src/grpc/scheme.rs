@@ -24,13 +24,13 @@ pub(super) async fn other_scheme(url: &EtcdUrl, deadline: Instant) -> Option<Pro
     if url.is_tls() {
         let answer = ask(url, HTTP2_OPENING, deadline).await?;
         is_plain_http(&answer).then(|| {
-            let message = format!("{url} hung up on TLS and answers plain HTTP/2");
+            let message = format!("{url} closed the TLS connection, but answers plain HTTP/2");
             ProbeError::new(ProbeErrorKind::ServerIsPlaintext, message)
         })
     } else {
         let answer = ask(url, &client_hello(url)?, deadline).await?;
         is_tls(&answer).then(|| {
-            let message = format!("{url} hung up on plain HTTP/2 and answers TLS");
+            let message = format!("{url} closed the plain HTTP/2 connection, but answers TLS");
             ProbeError::new(ProbeErrorKind::ServerIsTls, message)
         })
     }

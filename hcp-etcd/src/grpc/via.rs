@@ -30,7 +30,7 @@ pub(super) async fn session_in<'a>(
         ApiError::new(call, name.clone(), classify::api_kind(error), error.to_string())
     };
     let link = inner.links.iter().find(|link| link.member.name == *name).ok_or_else(|| {
-        let message = "the topology has no member of that name; check the member's name";
+        let message = "no known etcd member has that name; check the member's name";
         ApiError::new(call, name.clone(), ApiErrorKind::Fatal, message)
     })?;
     inner.renew_tls().await;
@@ -46,7 +46,7 @@ pub(super) async fn session_in<'a>(
     };
     if status.cluster_id != cluster {
         let message = format!(
-            "it is in cluster {}, not in {cluster}; the request was not sent",
+            "the member is in cluster {}, not in {cluster}; the request was not sent",
             status.cluster_id
         );
         return Err(ApiError::new(call, name.clone(), ApiErrorKind::Replan, message));

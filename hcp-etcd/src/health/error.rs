@@ -225,7 +225,7 @@ impl ProbeErrorKind {
             Self::Unreachable => {
                 "check that the host is up, and the network between this program and the host"
             }
-            Self::UnknownHost => "check the host in the client URL and the resolver",
+            Self::UnknownHost => "check the host name in the client URL, and DNS",
             Self::ConnectionLost => "look at the member's log; it may be restarting",
             Self::UntrustedServer => "use the CA that signed the member's serving certificate",
             Self::ServerCertificateExpired => {
@@ -245,13 +245,15 @@ impl ProbeErrorKind {
             }
             Self::NoLeader => "wait for an election; if none succeeds, the quorum is lost",
             Self::LoginNeedsQuorum => {
-                "bring the other members back, or give no password and a client certificate whose common name is the user"
+                "bring the other members back, or authenticate without a password, with a client \
+                 certificate whose common name is the etcd user"
             }
             Self::Overloaded => "wait; the member's disk or its followers are too slow",
             Self::IsLearner => "wait until the member is a voter",
             Self::CorruptCluster => "find the member whose hash differs, and replace that member",
             Self::BadAnswer => {
-                "check that the URL is an etcd client endpoint, of a version this crate knows"
+                "check that the URL is an etcd client endpoint, of an etcd version that this \
+                 program supports"
             }
             Self::Refused => "read the server's message",
             Self::OutOfReach => {

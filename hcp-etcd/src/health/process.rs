@@ -249,7 +249,8 @@ impl ExitCause {
             Self::WalCorrupt => "its write-ahead log is damaged",
             Self::BackendCorrupt => "its backend file is damaged",
             Self::RemovedFromCluster => "the cluster has removed it",
-            Self::AlreadyBootstrapped => "it was started as new but the cluster knows it",
+            Self::AlreadyBootstrapped => "it was started as a new member, but the cluster has \
+                already bootstrapped that member",
             Self::InitialClusterMismatch => "its initial cluster does not match the member list",
             Self::DiskFull => "its disk is full",
             Self::OutOfMemory => "it ran out of memory",

@@ -98,7 +98,8 @@ pub enum RestoreError {
         problem: String,
     },
     /// The operating system refused an operation.
-    #[error("cannot {operation} {}; remove the cause, and restore again before you start a member", .path.display())]
+    #[error("cannot {operation} {}; check the path, its permissions and the disk, \
+        and restore again before you start a member", .path.display())]
     Io {
         /// The file or directory.
         path: PathBuf,

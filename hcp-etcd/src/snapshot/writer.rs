@@ -86,7 +86,7 @@ impl SnapshotWriter {
         self.write(digest.as_bytes())?;
         self.file
             .sync_all()
-            .map_err(|error| SnapshotError::io(&self.part, "sync it to disk", error))?;
+            .map_err(|error| SnapshotError::io(&self.part, "sync the file to disk", error))?;
         let mut verified = verify(&self.part)?;
         if !self.owns_part() {
             return Err(SnapshotError::Busy { path: self.part.clone() });
@@ -121,7 +121,7 @@ impl SnapshotWriter {
     fn write(&mut self, bytes: &[u8]) -> Result<(), SnapshotError> {
         self.crc = crc32c::crc32c_append(self.crc, bytes);
         let written = self.file.write_all(bytes);
-        written.map_err(|error| SnapshotError::io(&self.part, "write to it", error))
+        written.map_err(|error| SnapshotError::io(&self.part, "write the snapshot", error))
     }
 
     /// Returns `true` if the `.part` name still leads to the file that this writer has locked.
@@ -148,25 +148,25 @@ fn open_part(part: &Path) -> Result<File, SnapshotError> {
     // The old file stays locked until the new one exists. So if two writers find the same old file, one of them fails.
     let mut _left_over = None;
     if created.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::AlreadyExists) {
-        let kind = fs::symlink_metadata(part).map_err(fail("read its metadata"))?;
+        let kind = fs::symlink_metadata(part).map_err(fail("read the file's metadata"))?;
         if !kind.is_file() {
             return Err(SnapshotError::NotAFile { path: part.to_owned() });
         }
-        let old = OpenOptions::new().write(true).open(part).map_err(fail("open it"))?;
+        let old = OpenOptions::new().write(true).open(part).map_err(fail("open the file"))?;
         lock(&old, part)?;
-        if !same_file(&old, part).map_err(fail("read its metadata"))? {
+        if !same_file(&old, part).map_err(fail("read the file's metadata"))? {
             return Err(busy());
         }
-        fs::remove_file(part).map_err(fail("remove it"))?;
+        fs::remove_file(part).map_err(fail("remove this leftover file"))?;
         _left_over = Some(old);
         created = create();
     }
     let file = match created {
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => return Err(busy()),
-        created => created.map_err(fail("create it"))?,
+        created => created.map_err(fail("create the file"))?,
     };
     lock(&file, part)?;
-    if same_file(&file, part).map_err(fail("read its metadata"))? { Ok(file) } else { Err(busy()) }
+    if same_file(&file, part).map_err(fail("read the file's metadata"))? { Ok(file) } else { Err(busy()) }
 }
 
 fn lock(file: &File, path: &Path) -> Result<(), SnapshotError> {
@@ -175,7 +175,7 @@ fn lock(file: &File, path: &Path) -> Result<(), SnapshotError> {
         Err(TryLockError::WouldBlock) => Err(SnapshotError::Busy { path: path.to_owned() }),
         // Some file systems have no locks. Two writers still cannot create the same new file.
         Err(TryLockError::Error(error)) if error.kind() == io::ErrorKind::Unsupported => Ok(()),
-        Err(TryLockError::Error(error)) => Err(SnapshotError::io(path, "lock it", error)),
+        Err(TryLockError::Error(error)) => Err(SnapshotError::io(path, "lock the file", error)),
     }
 }
 
@@ -195,7 +195,7 @@ fn publish(part: &Path, target: &Path) -> Result<(), SnapshotError> {
     // A rename would replace a file that has appeared meanwhile. A hard link does not.
     match fs::hard_link(part, target) {
         Ok(()) => {
-            fs::remove_file(part).map_err(|error| SnapshotError::io(part, "remove it", error))?;
+            fs::remove_file(part).map_err(|error| SnapshotError::io(part, "remove the file", error))?;
         }
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
             return Err(SnapshotError::AlreadyExists { path: target.to_owned() });
@@ -204,7 +204,7 @@ fn publish(part: &Path, target: &Path) -> Result<(), SnapshotError> {
         Err(_) if fs::symlink_metadata(target).is_ok() => {
             return Err(SnapshotError::AlreadyExists { path: target.to_owned() });
         }
-        Err(_) => fs::rename(part, target).map_err(fail("rename it to its final name"))?,
+        Err(_) => fs::rename(part, target).map_err(fail("rename the .part file to this path"))?,
     }
     let directory = match target.parent() {
         Some(parent) if !parent.as_os_str().is_empty() => parent,
@@ -212,7 +212,7 @@ fn publish(part: &Path, target: &Path) -> Result<(), SnapshotError> {
     };
     File::open(directory)
         .and_then(|directory| directory.sync_all())
-        .map_err(|error| SnapshotError::io(directory, "sync it to disk", error))
+        .map_err(|error| SnapshotError::io(directory, "sync the directory to disk", error))
 }
 
 #[cfg(test)]

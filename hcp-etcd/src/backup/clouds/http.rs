@@ -165,12 +165,14 @@ fn pool(connector: &HttpsConnector<Route>) -> Client<HttpsConnector<Route>, Send
 /// Refuses a URL to which no request can be sent. The error does not repeat the URL.
 pub(in crate::backup) fn check_endpoint(url: &str) -> Result<(), BackupError> {
     let problem = if url.contains('@') {
-        "the endpoint has a user or a password; write https://HOST, and give the credentials in the variables of the cloud, such as AWS_ACCESS_KEY_ID"
+        "the backup store's endpoint has a user or a password; write https://HOST, \
+         and give the credentials in the variables of the cloud, such as AWS_ACCESS_KEY_ID"
     } else if !url.contains("://") {
-        "the endpoint is malformed, because the scheme is missing; write https://HOST"
+        "the backup store's endpoint is malformed, because the scheme is missing; \
+         write https://HOST"
     } else if url.parse::<Uri>().is_err() || url.parse::<Url>().is_err() {
         // `object_store` uses both parsers, and panics if one fails.
-        "the endpoint is malformed; write https://HOST, and check its host and port"
+        "the backup store's endpoint is malformed; write https://HOST, and check its host and port"
     } else {
         return Ok(());
     };

@@ -149,7 +149,8 @@ impl S3Config {
             let is_unsigned =
                 builder.get_config_value(&Key::SkipSignature).is_some_and(|value| value == "true");
             if asks_machine && is_disabled && !is_unsigned {
-                let problem = "there are no credentials, and AWS_EC2_METADATA_DISABLED forbids asking the EC2 instance metadata service; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE";
+                let problem = "there are no credentials for the S3 backup store, \
+                    and AWS_EC2_METADATA_DISABLED forbids asking the EC2 instance metadata service; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE";
                 return Err(BackupError::Config(problem.to_owned()));
             }
         }
@@ -179,7 +180,7 @@ impl S3Config {
         } else if host.contains('/') {
             // The path would become a part of every key, and no listing would find the backups.
             return Err(BackupError::Config(
-                "the endpoint has a path; remove the path, or set `path_style`".to_owned(),
+                "the S3 endpoint has a path; remove the path, or set `path_style`".to_owned(),
             ));
         } else {
             format!("{scheme}://{}.{host}", self.bucket)
@@ -202,7 +203,7 @@ fn check(builder: &AmazonS3Builder) -> Result<(), BackupError> {
         if !is_valid {
             let name = key.as_ref();
             return Err(BackupError::Config(format!(
-                "{name} is malformed; remove blanks, quotes and newlines from it"
+                "the S3 setting {name} is malformed; remove blanks, quotes and newlines from it"
             )));
         }
     }

@@ -32,7 +32,7 @@ pub(in crate::backup) const NO_ETCD: &str = "install etcd, or name the directory
 pub enum BackupError {
     /// The configuration of a store cannot be used. See also
     /// [`needs_recipients`](Self::needs_recipients).
-    #[error("the backup store cannot be used: {0}")]
+    #[error("the backup or restore operation cannot proceed: {0}")]
     Config(String),
     /// The store refused a request, or did not answer.
     #[error(
@@ -58,7 +58,7 @@ pub enum BackupError {
     #[error(transparent)]
     Snapshot(#[from] ApiError),
     /// An object differs from what was written.
-    #[error("{object} {problem}; use another backup, or take a new one")]
+    #[error("{object} {problem}; if backup data are affected, use another backup, or take a new one")]
     Damaged {
         /// The object.
         object: String,
@@ -74,7 +74,7 @@ pub enum BackupError {
         problem: String,
     },
     /// There is already a backup for the same time.
-    #[error("{object} already exists in the backup store; list the backups to check it")]
+    #[error("{object} already exists in the backup store; list the backups to check that existing backup")]
     AlreadyTaken {
         /// The manifest of the other backup.
         object: String,
@@ -160,7 +160,8 @@ pub enum BackupError {
     )]
     NewestInDoubt(Box<Flawed>),
     /// The store has trusted keys, and none of them has signed a manifest as it is.
-    #[error("{object} {}; use another backup, and find out who has written to the store", if *is_missing { Flaw::UNSIGNED } else { Flaw::WRONG_SIGNATURE })]
+    #[error("{object} {}; find out who has written to the store, and if this file is part of a \
+        backup, use another backup", if *is_missing { Flaw::UNSIGNED } else { Flaw::WRONG_SIGNATURE })]
     #[non_exhaustive]
     Signature {
         /// The manifest.

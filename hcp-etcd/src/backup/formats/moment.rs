@@ -89,9 +89,9 @@ impl fmt::Display for UnprovedSeam {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "the continuous backup was resumed after revision {} WITHOUT PROOF that etcd still had \
-             the same history; if etcd was restored during the interruption, a point-in-time \
-             restore across that revision gives wrong data",
+            "the continuous backup was resumed after revision {} although it could NOT be verified \
+             that etcd still had the same history; if etcd was restored during the interruption, a \
+             point-in-time restore across that revision gives wrong data",
             self.revision
         )
     }
@@ -174,7 +174,8 @@ impl Folded {
         let damaged = self.damaged_bases.iter().map(|id| unused(id, "is DAMAGED"));
         let foreign = self.foreign_bases.iter().map(|id| unused(id, "has ANOTHER HISTORY"));
         let seams = self.unproved_seams.iter().flatten().map(ToString::to_string);
-        let old = "an older version of this program has built this point-in-time backup (fold) without checking its history; build that backup again";
+        let old = "an older version of this program has built this point-in-time backup \
+            without checking its history; build that backup again";
         let old = self.unproved_seams.is_none().then(|| old.to_owned());
         damaged.chain(foreign).chain(seams).chain(old).collect()
     }
@@ -222,7 +223,7 @@ impl fmt::Display for Span {
 
 impl fmt::Display for Folded {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "folded from {} at revision {}: ", self.base.escape_debug(), self.base_revision)?;
+        write!(f, "built from the backup {} at revision {} and the later recorded changes: ", self.base.escape_debug(), self.base_revision)?;
         match self.proved_revision {
             Some(revision) => {
                 write!(f, "the data up to revision {revision} match a hash from etcd")?;

@@ -54,8 +54,9 @@ pub enum RestoreRefusal {
         revision: u64,
     },
     /// The caller has named a run whose data etcd has used on this host.
-    #[error("the restore run {} is over, because etcd has used its data; to restore again, give no run id on the \
-        first host, and give the new run id that it prints on all other hosts", run.escape_debug())]
+    #[error("the restore run {} is over, because etcd has already run on the restored data; to \
+        restore again, give no run id on the first host, and give the new run id that is printed \
+        there on all other hosts", run.escape_debug())]
     #[non_exhaustive]
     RunIsOver {
         /// The id of the run.
@@ -71,8 +72,8 @@ pub enum RestoreRefusal {
         run: String,
     },
     /// The data directory has no data of etcd, but a directory just above or below has.
-    #[error("{} has no data of etcd, but {} has; name the directory that etcd uses, or, if etcd no longer uses \
-        the data that were found, rename their folder `member`", data_dir.display(), found.display())]
+    #[error("{} has no data of etcd, but {} has; name the directory that etcd uses, or, if etcd no \
+        longer uses the second directory, give its subdirectory `member` another name", data_dir.display(), found.display())]
     #[non_exhaustive]
     OtherDirectory {
         /// The given directory.
@@ -186,8 +187,8 @@ pub enum RestoreRefusal {
         snapshot: String,
     },
     /// No old data show under which user etcd runs.
-    #[error("{} has no old data whose owner shows which user runs etcd; give etcd's user id and group id as the \
-        owner of the restored files, even if etcd runs as root", data_dir.display())]
+    #[error("cannot tell which user runs etcd, because {} has no old data to take the owner from; \
+        give etcd's user id and group id as the owner of the restored files, even if etcd runs as root", data_dir.display())]
     #[non_exhaustive]
     UnknownOwner {
         /// The data directory.

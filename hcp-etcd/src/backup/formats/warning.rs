@@ -179,9 +179,9 @@ impl fmt::Display for DataWarning {
             ),
             Self::Unproved { backup } => write!(
                 f,
-                "the chosen data may lack writes from backup {}, because it is not proved that they \
-                 continue the history of that backup; if etcd has lost data since that backup, \
-                 restore that backup instead",
+                "the chosen data may lack writes from backup {}, because it is not proved \
+                 that the chosen data continue the history of that backup; if etcd has lost data \
+                 since that backup, restore that backup instead",
                 backup.escape_debug()
             ),
             Self::OtherData { holder, revision, cause } => write!(
@@ -216,9 +216,9 @@ impl fmt::Display for DataWarning {
             ),
             Self::AddressElsewhere { peer_url, own_member: Some(member) } => write!(
                 f,
-                "this is the host of {}, and this host lacks the address of {peer_url}, the peer URL \
-                 of the member to restore; so that member does not count as restored; run this \
-                 command on the host that has that address",
+                "this is the host of {}, and it lacks the address of {peer_url}, the peer URL of \
+                 the member to restore; so the member to restore does not count as restored; run \
+                 this command on the host that has that address",
                 member.escape_debug()
             ),
             Self::AddressElsewhere { peer_url, .. } => write!(

@@ -42,7 +42,7 @@ impl BackupStore {
     ) -> Result<Changes<K>, BackupError> {
         if catalog.chains.is_empty() {
             return Err(not_recorded(
-                "no change is recorded; start a recorder (continuous backup)",
+                "no change is recorded for this cluster; start a continuous backup",
                 None,
             ));
         }

@@ -230,7 +230,8 @@ impl BackupStore {
             self.signer.as_ref().ok_or_else(|| refused("only S3 stores support presigned URLs"))?;
         if self.unstored_backup(&backup.cluster).is_some_and(|fold| fold.file == backup.file) {
             return Err(refused(
-                "a point-in-time backup that was built locally is not in the store, so it has no URL",
+                "a point-in-time backup that was built locally is not in the store, so it has no \
+                 presigned URL",
             ));
         } else if valid > URL_LIFE {
             return Err(refused("a presigned URL can be valid for at most 7 days"));
@@ -260,7 +261,8 @@ impl BackupStore {
         let url = self.presigned_url(backup, valid).await?;
         if url.reveal().len() > 1024 {
             return refused(
-                "the URL exceeds the 1024 characters that HyperShift accepts; sign it with credentials that have no session token",
+                "the presigned URL exceeds the 1024 characters that HyperShift accepts; \
+                 sign it with credentials that have no session token",
             );
         }
         self.copy_to(backup, &mut sink()).await.map(|()| url)

@@ -106,7 +106,7 @@ impl BackupStore {
         for earlier in same {
             match Box::pin(self.check(earlier)).await {
                 Err(error @ BackupError::Damaged { .. }) => {
-                    warn!(%error, "a stored point-in-time backup (fold) is damaged, and is not reused");
+                    warn!(%error, "a stored point-in-time backup is damaged, and is not reused");
                 }
                 checked => return checked.map(|_| earlier.clone()),
             }
@@ -187,7 +187,7 @@ impl BackupStore {
         };
         let (size, prefix) = (backup.size, prefix.to_owned());
         let index = self.blocking(move || {
-            Ok(Index::of_file(file, size, "the fold".as_ref(), prefix.as_bytes())
+            Ok(Index::of_file(file, size, "the point-in-time backup".as_ref(), prefix.as_bytes())
                 .map_err(RestoreError::from)?)
         });
         Ok((index.await?, backup))
@@ -383,7 +383,7 @@ impl Progress {
         scratch: &std::path::Path,
     ) -> Result<(Backup, Verified), BackupError> {
         let mut file = unnamed_file(scratch)?;
-        let name = PathBuf::from(format!("the fold of {}", base.path()));
+        let name = PathBuf::from(format!("the point-in-time backup built from {}", base.path()));
         let mass_deletion = self.mass_deletion(base, &name)?.map(Box::new);
         let compaction = (old_values == OldValues::Dropped).then_some(self.target);
         let written = self.fold.write(&file, &name, compaction).map_err(RestoreError::from)?;
@@ -391,7 +391,8 @@ impl Progress {
             |problem| Err(BackupError::Damaged { object: name.display().to_string(), problem });
         if let Some((witness, false)) = written.witness {
             return wrong(format!(
-                "has another hash at revision {} than etcd had, so its data differs from etcd's",
+                "has another hash at revision {} than etcd reported (HashKV), so its data differ \
+                 from etcd's",
                 witness.revision
             ));
         }

@@ -151,7 +151,7 @@ impl BackupStore {
             Continuity::No => "do NOT continue",
             Continuity::Unknown => "are not proved to continue",
         };
-        warn!(target: "hcp_etcd::unchecked", "the imported data have a higher revision, but {relation} the backup {}; \
+        warn!(target: "hcp_etcd::unchecked", "the imported data have a higher revision, but {relation} the history of the backup {}; \
             the imported data may lack keys that this backup has", good.id().escape_debug());
         Ok(())
     }

@@ -24,7 +24,7 @@ impl BackupStore {
     pub async fn accept_loss(&self, cluster: &str) -> Result<(), BackupError> {
         self.signatures.check_writable()?;
         let newest = self.newest_taken(cluster, None).await?.ok_or_else(|| {
-            BackupError::Config(format!("it has no backup of {cluster}; check the name"))
+            BackupError::Config(format!("the store has no backup of {cluster}; check the name"))
         })?;
         let acceptance = Acceptance { until: newest.time, at: SystemClock.now() };
         self.put_record(&acceptance_path(cluster), &acceptance).await

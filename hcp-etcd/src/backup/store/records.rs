@@ -50,7 +50,8 @@ impl BackupStore {
 
     async fn read_record_back<T: DeserializeOwned>(&self, path: &Path) -> Result<T, BackupError> {
         let stored = self.record(path, &[]).await?;
-        stored.ok_or_else(|| damaged(path, "is missing, though the store has confirmed the upload"))
+        stored.ok_or_else(|| damaged(path, "(a bookkeeping file without backup data) is missing, \
+            though the store has confirmed the upload"))
     }
 
     /// Reads a record. `listed` may have its entry in a listing.
@@ -62,7 +63,8 @@ impl BackupStore {
         let Some(bytes) = self.small_listed(path, listed).await? else { return Ok(None) };
         let mut lines = bytes.splitn(2, |byte| *byte == b'\n');
         let [json, signature] = [(); 2].map(|()| lines.next().unwrap_or_default());
-        let unreadable = |_| damaged(path, "is not a valid record of this program");
+        let unreadable = |_| damaged(path, "(a bookkeeping file without backup data) is \
+            damaged, or was not written by this program");
         let Envelope { format, path: own, record } =
             serde_json::from_slice(json).map_err(unreadable)?;
         if format > FORMAT {
@@ -70,7 +72,8 @@ impl BackupStore {
         } else if own != path.as_ref() {
             return Err(damaged(
                 path,
-                "is a copy of another record file, and not the record that was written to this path",
+                "(a bookkeeping file without backup data) is a copy of a file that was written \
+                 to another path",
             ));
         }
         self.signatures.check_lines(path, json, signature)?;

@@ -123,7 +123,7 @@ impl BackupStore {
         }
         let size = usize::try_from(header.size).unwrap_or(usize::MAX);
         let (content, mut tally) =
-            (more.split_off(..size).ok_or_else(|| damaged("is cut"))?, Tally::default());
+            (more.split_off(..size).ok_or_else(|| damaged("is truncated"))?, Tally::default());
         tally.add(content);
         tally.check(object, header.size, header.sha256)?;
         *rest = more;

@@ -43,7 +43,7 @@ impl BackupStore {
     pub async fn verify_all(&self, cluster: &str) -> Result<Verification, BackupError> {
         let Listing { backups, flawed, .. } = self.listing(cluster).await?;
         if backups.is_empty() && flawed.is_empty() {
-            let problem = format!("it has no backup of {cluster}, so nothing was verified");
+            let problem = format!("the store has no backup of {cluster}, so nothing was verified");
             return Err(BackupError::Config(problem));
         }
         let mut verification = self.verify_each(&backups).await;

@@ -33,7 +33,7 @@ impl fmt::Display for Gap {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Compacted => {
-                "etcd has compacted revisions that the recorder needs for the continuous backup"
+                "etcd has compacted revisions that the continuous backup still needs"
             }
             Self::DataLost => "etcd has LOST DATA",
             Self::OtherHistory => {

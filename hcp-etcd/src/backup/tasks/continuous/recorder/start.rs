@@ -36,7 +36,8 @@ impl Recorder {
             if catalog.taken().next().is_some_and(Backup::is_encrypted)
                 && !self.store.has_recipients()
             {
-                let problem = "its newest backup is encrypted, but the recorded changes would be PLAIN (unencrypted); configure age recipients, or take a plain backup first";
+                let problem = "the cluster's newest backup is encrypted, \
+                    but the recorded changes would be PLAIN (unencrypted); configure age recipients, or take a plain backup first";
                 return Err(BackupError::Config(problem.to_owned()));
             }
             let mut spans = catalog.recorded_ranges();
