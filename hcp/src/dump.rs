@@ -277,12 +277,14 @@ impl Dump {
                 match join(management.cluster_id(&url), hosted.cluster_id(CLUSTER_VERSION)).await {
                     (Some(ours), Some(theirs)) if ours == theirs => (None, true),
                     (Some(_), Some(_)) => (
-                        Some("the client for the hosted cluster is that of another cluster"),
+                        Some("the kubeconfig given for the hosted cluster is that of another \
+                            cluster (the clusterID differs)"),
                         false,
                     ),
                     _ => (
                         Some(
-                            "this may be another cluster, because its clusterID cannot be compared",
+                            "the kubeconfig given for the hosted cluster is not verified: this may \
+                             be another cluster, because its clusterID cannot be compared",
                         ),
                         true,
                     ),

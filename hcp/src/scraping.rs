@@ -63,9 +63,10 @@ pub(crate) struct Gap {
 /// The reason for a [`Gap`].
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Cause {
-    #[error("it selects other namespaces; only its own is scraped")]
+    #[error("it selects other namespaces, but only monitors that select their own namespace are \
+        scraped")]
     OtherNamespace,
-    #[error("it sets {}, which HyperShift does not; remove that", Printable::new(.0))]
+    #[error("it sets {}, which HyperShift does not set in its monitors; remove that setting", Printable::new(.0))]
     Setting(String),
     #[error("it cannot be read: {}", Printable::new(.0))]
     Unreadable(String),
@@ -75,7 +76,8 @@ pub(crate) enum Cause {
     HostNetwork(String),
     #[error("no pod with an IP address has the monitor's port")]
     NoPod,
-    #[error("it selects far more than a control plane has; correct its selector")]
+    #[error("there are far more monitors, endpoints, Services or pods than a control plane has; \
+        check the number of monitors, and the endpoints and selector of this monitor")]
     TooMany,
 }
 

@@ -89,7 +89,8 @@ impl fmt::Display for Fact {
                 _ => format!("{object}: users come from its providers; there is no kubeadmin"),
             },
             Self::RedirectUrl { object, provider, url } => {
-                let unknown = "unknown; it needs the status of the cluster, and a valid name";
+                let unknown = "unknown; it needs the status of the cluster, and a valid name for \
+                    the identity provider";
                 let url = url.as_deref().unwrap_or(unknown);
                 format!("{object}: redirect URL of {provider}: {url}")
             }
@@ -98,7 +99,8 @@ impl fmt::Display for Fact {
             }
             Self::Profile { object, profile, by_label } => {
                 let others = by_label.join(", ");
-                format!("{object}: gets the TuneD profile {profile}, or by label {others}")
+                format!("{object}: gets the TuneD profile {profile}, or, where a label matches, \
+                    {others}")
             }
             Self::Applied { object, applied, nodes } => {
                 format!("{object}: {applied} of {nodes} nodes have applied their profile")

@@ -170,7 +170,8 @@ impl Source {
         ] {
             let found = resources.iter().find(|it| it.group == group && it.name == plural);
             let Some(resource) = found.cloned() else {
-                self.add_gap(plural, "unknown; check that this is the management cluster");
+                self.add_gap(plural, "API discovery did not find this resource type; check that \
+                    this is the management cluster");
                 continue;
             };
             let only = Some((field, names.clone()));
@@ -270,7 +271,8 @@ impl Source {
         }
         if !resources.is_empty() {
             let why = format!(
-                "these may contain secrets of applications, and have only names and states; get them with `oc get` if you need them: {}",
+                "these resources may contain secrets of applications, so the dump has only their \
+                 names and states; get them with `oc get` if you need them: {}",
                 Vec::from_iter(resources).join(", ")
             );
             self.add_gap("cluster-scoped-resources", &why);

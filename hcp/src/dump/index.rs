@@ -68,7 +68,7 @@ fn stopped(workload: &Value, place: &str) -> Option<Finding> {
         object: name(workload, &workload["metadata"]),
         state: "stopped by a restore or a move".to_owned(),
         message: format!(
-            "0 of {before} pods run; if the program has ended, run it again to resume"
+            "0 of {before} pods run; if the restore or move was interrupted, run it again to resume"
         ),
         place: place.to_owned(),
     })

@@ -44,7 +44,8 @@ impl Known {
         if all.is_none() || bytes > MOST {
             output.add_gap(
                 "secrets",
-                "there are too many Secrets to search for; the dump may contain some of their values",
+                "there are too many Secrets to redact them all; the dump may contain some of their \
+                 values",
             );
         }
         Self(all)

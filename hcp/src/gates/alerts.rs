@@ -237,7 +237,8 @@ impl Alerts {
             )));
         } else if let Some(names) = joined(unevaluated.into_iter()) {
             return Err(GateError::Closed(format!(
-                "Prometheus has not evaluated these alerts yet: {names}; wait for their interval, or ignore these alerts"
+                "Prometheus has not evaluated these alerts yet: {names}; wait for their evaluation \
+                 interval, or ignore these alerts"
             )));
         }
         Ok(!answer.is_null())

@@ -49,7 +49,8 @@ pub fn judge(cluster: &HostedCluster, answer: &Answer) -> Option<Incident> {
             address.unwrap_or_default()
         )),
         advice.to_owned(),
-        "this was tried from here; a private address answers only in its own network".to_owned(),
+        "the address was tried from where this program runs; a private address answers only in its \
+         own network".to_owned(),
     ];
     let services = json!(cluster.spec.services);
     let has_route = items(&services).iter().any(|entry| {

@@ -171,7 +171,7 @@ fn of_ending(
             NextAction::InspectObject,
         ),
         Renewer::Rotation => {
-            ("the operator that rotates it should have done so by now", NextAction::InspectObject)
+            ("the operator that rotates this certificate should have renewed it by now", NextAction::InspectObject)
         }
     };
     let what = if first.is_ca { "the CA" } else { "the certificate" };

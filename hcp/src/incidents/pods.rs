@@ -31,23 +31,26 @@ const API_SERVER: &str = "kube-apiserver";
 /// The components that others need, the most needed first, and what waits for each.
 const NEEDED: [(&str, &str); 16] = [
     ("etcd", "the API needs a majority of etcd's members"),
-    (API_SERVER, "the API, and every controller of the cluster, need it"),
-    ("control-plane-operator", "changes, upgrades and the renewal of certificates wait for it"),
-    ("router", "requests from outside pass through it"),
-    ("kube-controller-manager", "new pods and the certificates of nodes wait for it"),
-    ("kube-scheduler", "new pods wait for it"),
-    ("openshift-apiserver", "routes, projects and images need it"),
-    ("openshift-oauth-apiserver", "logins and their tokens need it"),
-    ("oauth-openshift", "logins need it"),
-    ("konnectivity-agent", "the API reaches OpenShift's own APIs through it"),
-    ("ignition-server", "new nodes wait for it"),
-    ("machine-approver", "new nodes wait for it"),
-    ("cluster-api", "new and deleted machines wait for it"),
-    ("capi-provider", "new and deleted machines wait for it"),
-    ("cluster-version-operator", "upgrades wait for it"),
+    (API_SERVER, "the API, and every controller of the cluster, need kube-apiserver"),
+    ("control-plane-operator", "changes, upgrades and the renewal of certificates wait for \
+        control-plane-operator"),
+    ("router", "requests from outside pass through the router"),
+    ("kube-controller-manager", "new pods and the certificates of nodes wait for \
+        kube-controller-manager"),
+    ("kube-scheduler", "new pods wait for kube-scheduler"),
+    ("openshift-apiserver", "routes, projects and images need openshift-apiserver"),
+    ("openshift-oauth-apiserver", "logins and their tokens need openshift-oauth-apiserver"),
+    ("oauth-openshift", "logins need oauth-openshift"),
+    ("konnectivity-agent", "the API server reaches OpenShift's aggregated APIs through \
+        konnectivity-agent"),
+    ("ignition-server", "new nodes wait for ignition-server"),
+    ("machine-approver", "new nodes wait for machine-approver"),
+    ("cluster-api", "the creation and deletion of machines wait for cluster-api"),
+    ("capi-provider", "the creation and deletion of machines wait for capi-provider"),
+    ("cluster-version-operator", "upgrades wait for cluster-version-operator"),
     (
         "hosted-cluster-config-operator",
-        "changes inside the cluster and updates in place wait for it",
+        "changes inside the cluster and in-place updates wait for hosted-cluster-config-operator",
     ),
 ];
 
@@ -173,7 +176,7 @@ fn incident(
         lines.push(format!("these wait in an init container: {}", some_of(waiting)));
     }
     if !followers.is_empty() {
-        lines.push(format!("these fail, probably because the API does: {}", names(followers)));
+        lines.push(format!("these pods fail, probably because the API server fails: {}", names(followers)));
     }
 
     let mut object = ObjectName::new("Pod", around.namespace, &first.pod.name);

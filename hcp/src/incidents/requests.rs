@@ -49,7 +49,7 @@ pub fn judge(requests: &[Value], now: Timestamp) -> Option<Incident> {
     let waiting: Vec<_> = waiting.collect();
     let &(signer, node, name, since) = waiting.first()?;
     let effect = match signer {
-        CLIENT => "it cannot join, or stay, without its client certificate",
+        CLIENT => "it cannot join the cluster, or stay in it, without its client certificate",
         _ => "logs, exec and metrics of its pods fail without its serving certificate",
     };
     let mut lines =

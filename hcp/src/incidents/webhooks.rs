@@ -96,7 +96,8 @@ fn incident(group: &[&Webhook]) -> Option<Incident> {
     let (namespace, service) = &first.service;
     let (state, remedy) = match first.backend {
         Backend::Missing => {
-            ("does not exist", "delete the configuration if its program was removed")
+            ("does not exist", "delete the webhook configuration if the webhook's server was \
+                uninstalled")
         }
         _ => ("has no ready endpoint", "start its pods"),
     };
@@ -108,7 +109,7 @@ fn incident(group: &[&Webhook]) -> Option<Incident> {
             "the Service {namespace}/{service} of the webhook {} {state}",
             some_of(&names)
         )),
-        format!("the API refuses the requests that it selects for {}{drains}", some_of(resources)),
+        format!("the API refuses the requests that match the webhook, for {}{drains}", some_of(resources)),
         format!("{remedy}, or ask its owner to set failurePolicy: Ignore"),
     ];
     let topic = Topic::Webhooks {

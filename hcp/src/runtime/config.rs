@@ -194,7 +194,8 @@ impl Config {
             {
                 return refuse(
                     "store.recipients",
-                    "whole backups contain Secrets; name a public age key",
+                    "backups with whole: true contain the cluster's Secrets, and must be \
+                     encrypted; name a public age key",
                 );
             }
         }
@@ -213,7 +214,7 @@ impl Config {
         {
             return refuse(
                 "backups.drill",
-                "a drill must decrypt the backup; set store.identity_file",
+                "a drill (a test restore) must decrypt the backup; set store.identity_file",
             );
         }
         if self.standby.is_some() && !cfg!(feature = "runbooks") {
@@ -222,17 +223,18 @@ impl Config {
         if self.standby.is_some() && self.store.iter().all(|store| store.identity_file.is_none()) {
             return refuse(
                 "standby",
-                "the check must decrypt the backups; set store.identity_file",
+                "the check whether clusters can be recovered here must decrypt the backups; set \
+                 store.identity_file",
             );
         }
         if self.etcd.parallel_replacements == 0 {
             return refuse(
                 "etcd.parallel_replacements",
-                "no member could be replaced; set at least 1",
+                "with 0, no etcd member could ever be replaced; set at least 1",
             );
         }
         if self.requests_per_second < LOWEST_LIMIT {
-            return refuse("requests_per_second", "one probe needs more; set at least 10");
+            return refuse("requests_per_second", "the limit is too low for even one probe of etcd; set at least 10");
         }
         self.check_metrics()?;
         self.metrics_proxy.iter().try_for_each(MetricsProxyConfig::check)?;

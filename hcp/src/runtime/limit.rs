@@ -196,8 +196,8 @@ impl RequestLimit {
         warn!(
             work = job.name(),
             seconds = waited.as_secs(),
-            "work waits for the request limit; if the API server has room, raise \
-             requests_per_second in the configuration"
+            "work waits for the request limit of this process (client-side throttling); if the API \
+             server can take more load, raise requests_per_second in the configuration"
         );
     }
 }

@@ -18,7 +18,8 @@ pub enum ScaleError {
     Size(#[from] BeforeZeroError),
     /// The recorded drain timeout cannot be read.
     #[error(
-        "NodePool {pool}: the annotation {} is not a record of format 1; set nodeDrainTimeout by hand, and remove the annotation",
+        "NodePool {pool}: the annotation {}, which saves the original drain timeout, is damaged or \
+         has an unknown format; set nodeDrainTimeout by hand, and remove the annotation",
         ANNOTATION
     )]
     DrainTimeout {

@@ -243,14 +243,17 @@ impl fmt::Display for Caution {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::NoDrainTimeout => {
-                "without a drain timeout, a pod that its budget protects keeps its node for ever"
+                "without a drain timeout, a PodDisruptionBudget can block the removal of a node \
+                 for ever"
             }
             Self::Paused => "the pool is paused, so its nodes change only after the pause",
             Self::UnbindsHosts => {
                 "this unbinds its hosts. They boot into discovery, and any pool can then take and overwrite them"
             }
             Self::OwnedByGitOps => {
-                "Argo CD, Flux or ACM owns this pool. If it sets the size back, the nodes are only replaced; change the size in its source instead"
+                "Argo CD, Flux or ACM owns this pool. If that tool sets the size back, this change \
+                 only replaces nodes; change the size in the manifest that the tool applies \
+                 instead"
             }
             Self::InstallsHosts => "this reinstalls free hosts",
             Self::NothingRecorded => "no earlier size is recorded, so the pool stays empty; to get nodes, set spec.replicas of the NodePool",

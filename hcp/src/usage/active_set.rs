@@ -79,7 +79,7 @@ fn of_operator(deployment: &Value) -> Result<MetricsSet, String> {
             set.map_err(|error| error.to_string())
         }
         None if container["envFrom"].is_null() => Ok(MetricsSet::default()),
-        _ => Err("the operator takes its variables from another object".to_owned()),
+        _ => Err("the operator takes environment variables from another object (valueFrom or envFrom)".to_owned()),
     }
 }
 
@@ -104,16 +104,17 @@ impl fmt::Display for ActiveSet {
         match &self.cluster {
             Ok(None) => {}
             Ok(Some(set)) => {
-                writeln!(f, "{name} has the set {set} of its own, which takes precedence")?;
+                writeln!(f, "{name} has the metrics set {set} of its own, which takes precedence")?;
             }
             Err(cause) => {
-                writeln!(f, "a set of {name} itself is not known: {}", Printable::new(cause))?;
+                writeln!(f, "it is not known whether {name} has its own metrics set: {}", Printable::new(cause))?;
             }
         }
         self.step().map_or(Ok(()), |step| {
             writeln!(
                 f,
-                "HyperShift reads the ConfigMap only for SRE; apply it, and then run:\n    {step}"
+                "HyperShift reads the ConfigMap only if the metrics set is SRE; apply it, and then \
+                 run:\n    {step}"
             )
         })
     }
@@ -145,8 +146,8 @@ mod tests {
             (json!([set("sre")]), None, ["METRICS_SET=SRE\n", ""]),
             (json!([set("Some")]), None, ["not known: invalid metrics set", "oc set env"]),
             (json!([{ "name": METRICS_SET, "valueFrom": {} }]), None, ["not known", "oc set env"]),
-            (json!([set("SRE")]), Some("All"), ["the set All of its own", "oc patch -n clusters"]),
-            (json!([]), Some("SRE"), ["the set SRE of its own", ""]),
+            (json!([set("SRE")]), Some("All"), ["metrics set All of its own", "oc patch -n clusters"]),
+            (json!([]), Some("SRE"), ["metrics set SRE of its own", ""]),
         ] {
             let pod = json!({ "containers": [{ "name": "operator", "env": variables }] });
             let active = ActiveSet {

@@ -39,7 +39,7 @@ impl PrometheusApi {
         metrics.retain(|metric| !recorded.contains(name_of(metric)));
         if metrics.is_empty() {
             let jobs = &self.json("v1/label/job/values", "", true).await?["data"];
-            let remedy = format!("check that its targets are up, and that it is one of {jobs}");
+            let remedy = format!("check that the job's targets are up, and that the job is one of {jobs}");
             return Err(failed(job, format!("there are none; {remedy}")));
         }
         let metadata = self.json("v1/metadata", "", true).await?;
@@ -71,7 +71,8 @@ impl PrometheusApi {
                 Ok(answer) => answer,
                 // The URL of the request is unreadable.
                 Err(PrometheusError::Request { cause, .. }) => {
-                    let remedy = "or save the /metrics of one target, and give it as the payload";
+                    let remedy = "instead, you can save the /metrics of one target to a file, and \
+                        give that file as the payload";
                     return Err(failed(
                         job,
                         format!("the query {query} has failed: {cause}; {remedy}"),

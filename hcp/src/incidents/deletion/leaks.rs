@@ -28,7 +28,7 @@ pub(super) fn leak(kind: &str, finalizer: &str) -> &'static str {
             "its machines, with their instances"
         }
         ("Machine", "machine.cluster.x-k8s.io") => {
-            "its instance, unless that is gone; the node would not be drained"
+            "its instance, if that still exists; also, the node would not be drained"
         }
         ("AgentMachine", _) if finalizer.starts_with("agentmachine.") => {
             "its host, which stays bound to the cluster and keeps its data"
@@ -48,8 +48,9 @@ pub(super) fn leak(kind: &str, finalizer: &str) -> &'static str {
             "the machines that are left, because only this Deployment can delete them"
         }
         ("Namespace", "kubernetes") => {
-            "all objects that are left in it; they return with a new namespace of the same name"
+            "all objects that are left in the namespace; they reappear if a namespace of the same \
+             name is created"
         }
-        _ => "what its controller has created, which is not known here",
+        _ => "whatever the finalizer's controller has created; that controller is not known here",
     }
 }

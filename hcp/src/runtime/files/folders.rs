@@ -152,7 +152,7 @@ impl Folders {
         if !extras.is_empty() {
             named
                 .notes
-                .push(format!("these archives and extras were left out: {}", some_of(&extras)));
+                .push(format!("these archives and additional folders were left out: {}", some_of(&extras)));
         }
         named
     }

@@ -24,7 +24,8 @@ impl Collector for StatusMetrics {
         let all = clusters.chain([("", "", &fleet.problems)]);
 
         let help =
-            "The number of problems on the status page. Those of the process have no cluster.";
+            "The number of problems on the status page. The label cluster is empty for problems of \
+             this process or of the management cluster.";
         let mut family = encoder.encode_descriptor("attention", help, None, Gauge)?;
         for (cluster, plane, problems) in all.clone() {
             family
@@ -32,7 +33,8 @@ impl Collector for StatusMetrics {
                 .encode_gauge(&problems.len())?;
         }
 
-        let help = "The number of problems for each reason that has any. Effects count too.";
+        let help = "The number of problems by reason. Problems that are only effects of another \
+            problem count too.";
         let mut family = encoder.encode_descriptor("problems", help, None, Gauge)?;
         for (cluster, plane, problems) in all {
             let reasons = problems.iter().flat_map(|problem| {
@@ -50,7 +52,7 @@ impl Collector for StatusMetrics {
             }
         }
 
-        let help = "The number of clusters that lack a check.";
+        let help = "The number of clusters in which this part was not checked, by cause.";
         let mut family = encoder.encode_descriptor("not_checked", help, None, Gauge)?;
         let gaps = fleet.clusters.iter().flat_map(|status| &status.not_checked);
         for ((part, cause), number) in count(gaps.map(|gap| (gap.part, gap.cause))) {
@@ -66,7 +68,8 @@ impl Collector for StatusMetrics {
                 .encode_family(&[("cluster", &*found.cluster)])?
                 .encode_gauge(&i64::from(found.is_ready))?;
         }
-        let help = "The age of the newest data that such a recovery would have had.";
+        let help = "The age, at the last check, of the newest backed-up data from which the \
+            cluster could be recovered at this site.";
         let mut family =
             encoder.encode_descriptor("recovery_data_lost_seconds", help, None, Gauge)?;
         for (cluster, seconds) in
@@ -75,7 +78,8 @@ impl Collector for StatusMetrics {
             family.encode_family(&[("cluster", cluster)])?.encode_gauge(&seconds)?;
         }
 
-        let help = "1 if the objects or their conditions may be out of date.";
+        let help = "1 if the Kubernetes objects that this process reports on, or their conditions, \
+            may be out of date.";
         encoder
             .encode_descriptor("stale", help, None, Gauge)?
             .encode_gauge(&i64::from(fleet.is_stale))?;
@@ -86,13 +90,15 @@ impl Collector for StatusMetrics {
 
 /// Writes the series by which one cause in many clusters raises one alert.
 fn encode_shared(fleet: &FleetStatus, encoder: &mut DescriptorEncoder<'_>) -> fmt::Result {
-    let help = "The number of clusters with a problem that has this cause, if there are several.";
+    let help = "The number of clusters with a problem that has this cause. Only causes that affect \
+        several clusters are listed.";
     let mut family = encoder.encode_descriptor("shared_cause_clusters", help, None, Gauge)?;
     for shared in &fleet.shared {
         let labels = [("cause", &*shared.cause), ("severity", shared.worst.severity.name())];
         family.encode_family(&labels)?.encode_gauge(&shared.clusters.len())?;
     }
-    let help = "1 if a shared cause explains all problems of a cluster that have this reason.";
+    let help = "1 if all of this cluster's problems with this reason have a cause that affects \
+        other clusters too.";
     let mut family = encoder.encode_descriptor("problems_shared", help, None, Gauge)?;
     for status in &fleet.clusters {
         let mut reasons = BTreeMap::new();
@@ -111,7 +117,8 @@ fn encode_shared(fleet: &FleetStatus, encoder: &mut DescriptorEncoder<'_>) -> fm
 
 /// Writes the series of the things that raise no alert.
 fn encode_quiet(fleet: &FleetStatus, encoder: &mut DescriptorEncoder<'_>) -> fmt::Result {
-    let help = "The number of accepted problems. No other metric counts them.";
+    let help = "The number of problems that a user has accepted, so that they raise no alert. No \
+        other metric counts them.";
     let mut family = encoder.encode_descriptor("problems_accepted", help, None, Gauge)?;
     for status in fleet.clusters.iter().filter(|status| !status.accepted.is_empty()) {
         family

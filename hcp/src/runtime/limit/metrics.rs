@@ -41,7 +41,8 @@ impl RequestMetrics {
         registry.register("api_requests", help, metrics.requests.clone());
         let help = "Duration of requests to the API server, without the wait for the limit";
         registry.register_with_unit("api_request", help, Unit::Seconds, metrics.durations.clone());
-        let help = "Time spent waiting for the request limit. Its rate is the length of the queue";
+        let help = "Time spent waiting for the client-side request limit. Its rate is the average \
+            number of waiting requests";
         registry.register_with_unit("api_limit_wait", help, Unit::Seconds, metrics.waits.clone());
         let limit: Gauge = Gauge::default();
         limit.set(requests_per_second.into());

@@ -86,7 +86,8 @@ impl Acceptances {
             let id = key.strip_prefix(PREFIX)?;
             let Some(found) = Acceptance::parse(text) else {
                 let text =
-                    format!("the annotation {key} has no effect; it needs format 1, until and why");
+                    format!("the annotation {key} has no effect; its value must be JSON with the \
+                        fields format (1), until (a timestamp) and why (a reason)");
                 notices.push(StatusNotice::new("acceptance", &text));
                 return None;
             };

@@ -113,7 +113,8 @@ pub(crate) fn etcd_advice(
     rival: Option<Repairer>,
     is_in_runbook: bool,
 ) -> String {
-    const WAIT: &str = "a restore or a move has not finished; do not repair etcd; if the runbook no longer runs, run it again";
+    const WAIT: &str = "a restore or a move has not finished; do not repair etcd; if its command \
+        is no longer running, run that command again";
     const NO_QUORUM: &str = "waiting helps only if the members can come back with their data; if most are damaged or empty, restore the cluster";
     match rival {
         _ if is_in_runbook => WAIT.to_owned(),

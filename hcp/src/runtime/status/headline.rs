@@ -26,7 +26,7 @@ pub(super) fn of(problem: &Problem) -> String {
     }
     match (&problem.kind, &problem.scope, &problem.root) {
         _ if problem.has(Fact::HoldsDeletion) => {
-            "An earlier fault holds up the deletion".to_owned()
+            "Cloud access was lost before the deletion, and blocks it".to_owned()
         }
         (ProblemKind::MissingApi, ..) => "The API server was not created".to_owned(),
         (ProblemKind::Shortage, Scope::Whole, Some((object, _))) => {
@@ -129,7 +129,7 @@ const fn of_reason(reason: Reason) -> &'static str {
         Reason::Webhook => "A webhook is down, and blocks requests",
         Reason::AddressDown => "The published address of the API does not answer",
         Reason::NotChecked => "Some checks have no result",
-        Reason::NotRecoverable => "A cluster could not be recovered at this site",
+        Reason::NotRecoverable => "A cluster is not ready for a recovery at this site",
         Reason::EtcdSlow => "etcd is slow",
         Reason::ApiNotReady => "The API server is not ready",
         Reason::RequestsFailing => "Requests to the API fail",

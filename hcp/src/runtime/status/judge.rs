@@ -92,7 +92,7 @@ impl ClusterObservation {
 
     fn doubt_about_deadlines(&self, row: &Row) -> Option<&'static str> {
         if self.reports.lacks_time && self.has_unfinished_work(row) {
-            return Some("the files have no time; give the time at which they were collected");
+            return Some("the files do not say when they were collected; give that time");
         }
         let lacks_start = row.progress.iter().any(|(_, work, _)| work.since.is_none());
         lacks_start.then_some(

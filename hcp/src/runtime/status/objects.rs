@@ -335,7 +335,7 @@ impl<'a> ClusterView<'a> {
         let text = if self.has_never_served() {
             format!("the operator cannot start the control plane: {failure}")
         } else {
-            format!("the operator cannot reconcile, unless its next attempt succeeds: {failure}")
+            format!("the operator cannot reconcile the cluster, and will retry: {failure}")
         };
         let namespace = self.cluster.namespace().unwrap_or_default();
         // An object that the spec does not name would be in the control-plane namespace.
@@ -502,8 +502,10 @@ fn of_pause(cluster: &HostedCluster) -> Option<Problem> {
     let Marker { owner, since, .. } = pause_marker(cluster)?;
     if cluster.spec.paused_until.as_deref().is_none_or(|until| until == "false") {
         let text = format!(
-            "not paused: somebody has removed the pause that {owner} set at {since:.0}, so the operators are active. \
-             Stop the tool that resets spec.pausedUntil, and repeat the command that has paused; or unpause, to forget the pause"
+            "not paused: somebody has removed the pause that {owner} set at {since:.0}, so the \
+             operators are active. Stop the tool that resets spec.pausedUntil, and repeat the \
+             command that paused the cluster; or unpause the cluster, to remove the record of that \
+             pause"
         );
         return Some(
             Problem::finding(Scope::Whole, text).because(Reason::Paused).since(Some(since)),

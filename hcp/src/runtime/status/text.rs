@@ -152,7 +152,8 @@ impl fmt::Display for EtcdUsage {
         }
         writeln!(
             f,
-            "\nAll {} objects have {}. The rest of the database is older revisions, and free pages.",
+            "\nAll {} objects together take {}. The rest of the database is older revisions, and \
+                free pages.",
             self.total.objects,
             size(self.total.bytes)
         )

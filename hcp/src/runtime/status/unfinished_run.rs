@@ -32,7 +32,7 @@ impl UnfinishedRun {
         };
         let remedy = command.map_or_else(
             || {
-                "repeat the interrupted command, with the version that wrote the journal last"
+                "repeat the interrupted command, with the version of hcpctl that ran it last"
                     .to_owned()
             },
             |command| {
@@ -51,7 +51,8 @@ impl UnfinishedRun {
         });
         Some(Self {
             summary: format!(
-                "{undo}a {runbook} is unfinished (step: {step}), and whole backups are refused meanwhile"
+                "{undo}a {runbook} is unfinished (step: {step}), and whole backups are refused \
+                 meanwhile (those of etcd plus the cluster's objects and keys)"
             ),
             remedy,
             holder,

@@ -274,7 +274,7 @@ impl Work {
             Activity::KeyRotation => "the change of the encryption key",
             Activity::NodeUpdate => "the update of that node",
             Activity::Scaling => "the start or removal of machines",
-            Activity::AwaitingNode => "the wait for a new or broken node",
+            Activity::AwaitingNode => "the wait for a new or broken node to become ready",
             Activity::Deletion => "the deletion",
         };
         let Some(since) = self.since else { return format!("{subject} began at an unknown time") };

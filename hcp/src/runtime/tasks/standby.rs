@@ -61,8 +61,8 @@ fn status(found: &ClusterReadiness, rpo: Duration) -> Option<RecoveryStatus> {
     let old = found.recovery_point.filter(|_| found.data_lost_seconds > Some(rpo.as_secs()));
     let old = old.map(|time| {
         format!(
-            "its newest data, of {time:.0}, are older than standby.max_data_loss; check its \
-             backups, and the replication of the store"
+            "its newest data in the backup store, from {time:.0}, are older than \
+             standby.max_data_loss; check its backups, and the replication of the store"
         )
     });
     (found.state != ReadinessState::Present).then(|| RecoveryStatus {

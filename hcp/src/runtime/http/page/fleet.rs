@@ -79,7 +79,7 @@ fn shared(SharedProblem { cause, clusters, worst }: &SharedProblem, now: Timesta
 
 fn standby(status: &StandbyStatus, now: Timestamp) -> Markup {
     let empty = if status.time.is_some() {
-        "All clusters of the store run here."
+        "All clusters in the backup store already run at this site."
     } else {
         "There is no result: the check is still running, or has failed."
     };
