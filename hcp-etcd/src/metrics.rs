@@ -124,7 +124,8 @@ impl EtcdMetrics {
         registry.register("healthy_voters", "Healthy members that vote", m.healthy_voters.clone());
         let help = "How many more healthy voters may fail; negative without a quorum";
         registry.register("fault_tolerance", help, m.fault_tolerance.clone());
-        let help = "1 if a problem keeps a cluster's monitor from acting; its log names the problem";
+        let help =
+            "1 if a problem keeps a cluster's monitor from acting; its log names the problem";
         registry.register("blocked", help, m.blocked.clone());
         let help = "When each cluster was last probed, as Unix time";
         let seconds = || Unit::Seconds;

@@ -277,8 +277,10 @@ impl Dump {
                 match join(management.cluster_id(&url), hosted.cluster_id(CLUSTER_VERSION)).await {
                     (Some(ours), Some(theirs)) if ours == theirs => (None, true),
                     (Some(_), Some(_)) => (
-                        Some("the kubeconfig given for the hosted cluster is that of another \
-                            cluster (the clusterID differs)"),
+                        Some(
+                            "the kubeconfig given for the hosted cluster is that of another \
+                            cluster (the clusterID differs)",
+                        ),
                         false,
                     ),
                     _ => (

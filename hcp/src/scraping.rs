@@ -63,8 +63,10 @@ pub(crate) struct Gap {
 /// The reason for a [`Gap`].
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Cause {
-    #[error("it selects other namespaces, but only monitors that select their own namespace are \
-        scraped")]
+    #[error(
+        "it selects other namespaces, but only monitors that select their own namespace are \
+        scraped"
+    )]
     OtherNamespace,
     #[error("it sets {}, which HyperShift does not set in its monitors; remove that setting", Printable::new(.0))]
     Setting(String),
@@ -76,8 +78,10 @@ pub(crate) enum Cause {
     HostNetwork(String),
     #[error("no pod with an IP address has the monitor's port")]
     NoPod,
-    #[error("there are far more monitors, endpoints, Services or pods than a control plane has; \
-        check the number of monitors, and the endpoints and selector of this monitor")]
+    #[error(
+        "there are far more monitors, endpoints, Services or pods than a control plane has; \
+        check the number of monitors, and the endpoints and selector of this monitor"
+    )]
     TooMany,
 }
 

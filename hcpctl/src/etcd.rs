@@ -36,10 +36,8 @@ use self::next::Subject;
 use self::replace::OnHost;
 use self::target::Target;
 
-pub(crate) const RESUME: &str =
-    "any etcd members that were stopped for the restore are not restarted automatically; to \
-     resume, run the same command again, but leave out --anew if you gave it, because that flag \
-     starts a new restore";
+pub(crate) const RESUME: &str = "any etcd members that were stopped for the restore are not restarted automatically; to \
+     resume, run the same command again without --anew, because that flag starts a new restore";
 const SNAPSHOTS: &str = "hcp-snapshots";
 const HOSTS_HEADING: &str = "On hosts";
 /// The time that a repair gets after it has waited for the member.

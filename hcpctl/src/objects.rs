@@ -260,7 +260,8 @@ impl Source {
     async fn fetch_at(&self, moment: Moment) -> Result<Objects> {
         let store = self.store.read()?;
         let folding = Box::pin(Objects::fetch_at(&store, &self.cluster, moment));
-        let (objects, Backup { revision, time, folded, .. }) = during("loading point-in-time data", folding).await?;
+        let (objects, Backup { revision, time, folded, .. }) =
+            during("loading point-in-time data", folding).await?;
         note(format!("revision {revision}, with all writes before {time:.0}\n{}", lines(folded)));
         self.configure(objects)
     }

@@ -211,8 +211,11 @@ pub(crate) fn variable(name: &str) -> Option<String> {
 fn existing(config: &StoreConfig) -> Result<BackupStore> {
     let has_scheme = config.url.split('/').next().is_some_and(|first| first.contains(':'));
     if !has_scheme && !Path::new(&config.url).is_dir() {
-        bail!("there is no directory {:?}, which is given as the backup store; check the path in \
-            --store, in HCP_STORE, or in store.url of the configuration file", config.url);
+        bail!(
+            "there is no directory {:?}, which is given as the backup store; check the path in \
+            --store, in HCP_STORE, or in store.url of the configuration file",
+            config.url
+        );
     }
     Ok(config.open()?)
 }
@@ -292,8 +295,11 @@ pub(crate) async fn find_or_fold(
     moment: Option<Moment>,
 ) -> Result<(BackupStore, Backup)> {
     let Some(moment) = moment else { return Ok((store.clone(), find(store, cluster, id).await?)) };
-    let chosen =
-        during("loading point-in-time data", Box::pin(store.choose(cluster, &DataChoice::At(moment)))).await?;
+    let chosen = during(
+        "loading point-in-time data",
+        Box::pin(store.choose(cluster, &DataChoice::At(moment))),
+    )
+    .await?;
     chosen.warnings.iter().for_each(|warning| note(format!("warning: {warning}")));
     Ok((chosen.store, chosen.backup))
 }

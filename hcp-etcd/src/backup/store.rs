@@ -212,7 +212,10 @@ impl BackupStore {
     pub fn directory(path: impl AsRef<FilePath>) -> Result<Self, BackupError> {
         let path = path.as_ref();
         let unusable = |problem: &dyn fmt::Display| {
-            BackupError::Config(format!("cannot open the backup store in {}: {problem}", path.display()))
+            BackupError::Config(format!(
+                "cannot open the backup store in {}: {problem}",
+                path.display()
+            ))
         };
         make_private(path).map_err(|error| unusable(&error))?;
         let local = LocalFileSystem::new_with_prefix(path).map_err(|error| unusable(&error))?;

@@ -207,7 +207,10 @@ impl fmt::Display for LostHistory {
                 write!(f, "the member list has only {is} of the {was} expected members")
             }
             Self::OtherData { members } => {
-                write!(f, "members that now run with another data directory or volume than before: {members}")
+                write!(
+                    f,
+                    "members that now run with another data directory or volume than before: {members}"
+                )
             }
             Self::Overwritten => f.write_str(
                 "the members' databases differed earlier, and a corrupt database may since have \

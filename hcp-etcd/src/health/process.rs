@@ -249,8 +249,10 @@ impl ExitCause {
             Self::WalCorrupt => "its write-ahead log is damaged",
             Self::BackendCorrupt => "its backend file is damaged",
             Self::RemovedFromCluster => "the cluster has removed it",
-            Self::AlreadyBootstrapped => "it was started as a new member, but the cluster has \
-                already bootstrapped that member",
+            Self::AlreadyBootstrapped => {
+                "it was started as a new member, but the cluster has \
+                already bootstrapped that member"
+            }
             Self::InitialClusterMismatch => "its initial cluster does not match the member list",
             Self::DiskFull => "its disk is full",
             Self::OutOfMemory => "it ran out of memory",

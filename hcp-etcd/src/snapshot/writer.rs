@@ -166,7 +166,11 @@ fn open_part(part: &Path) -> Result<File, SnapshotError> {
         created => created.map_err(fail("create the file"))?,
     };
     lock(&file, part)?;
-    if same_file(&file, part).map_err(fail("read the file's metadata"))? { Ok(file) } else { Err(busy()) }
+    if same_file(&file, part).map_err(fail("read the file's metadata"))? {
+        Ok(file)
+    } else {
+        Err(busy())
+    }
 }
 
 fn lock(file: &File, path: &Path) -> Result<(), SnapshotError> {
@@ -195,7 +199,8 @@ fn publish(part: &Path, target: &Path) -> Result<(), SnapshotError> {
     // A rename would replace a file that has appeared meanwhile. A hard link does not.
     match fs::hard_link(part, target) {
         Ok(()) => {
-            fs::remove_file(part).map_err(|error| SnapshotError::io(part, "remove the file", error))?;
+            fs::remove_file(part)
+                .map_err(|error| SnapshotError::io(part, "remove the file", error))?;
         }
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
             return Err(SnapshotError::AlreadyExists { path: target.to_owned() });

@@ -94,9 +94,13 @@ impl Counts {
                 self.collision_names.join(", ").escape_debug()
             ))
         } else {
-            (*collisions_unchecked > 0).then(|| format!("samples that were not checked for \
+            (*collisions_unchecked > 0).then(|| {
+                format!(
+                    "samples that were not checked for \
                 duplicates (series with identical labels), because the rules keep more series \
-                than this check can track: {collisions_unchecked}"))
+                than this check can track: {collisions_unchecked}"
+                )
+            })
         }
     }
 }

@@ -100,8 +100,10 @@ impl ErrorKind {
             Self::ExpectedMetadataName => "a metric name must follow HELP, TYPE and UNIT",
             Self::ExpectedMetadataText => "a space and a text must follow the metric name",
             Self::UnknownType => "this format has no such metric type",
-            Self::UnitNotSuffix => "the metric name in a UNIT line must end with an underscore \
-                and the unit",
+            Self::UnitNotSuffix => {
+                "the metric name in a UNIT line must end with an underscore \
+                and the unit"
+            }
             Self::InvalidUtf8 => "text must be UTF-8",
             Self::ExpectedLabelName => "expected a label name or a closing brace",
             Self::ExpectedEqual => "an equals sign must follow a label name",

@@ -16,11 +16,15 @@ pub(super) enum LayerError {
         "the content encoding `{0}` is neither gzip nor none; compress outside of the filter layer"
     )]
     Encoding(String),
-    #[error("sums need a text format, but the response is protobuf; make the \
-        metrics handler respond in a format that the request's Accept header lists")]
+    #[error(
+        "sums need a text format, but the response is protobuf; make the \
+        metrics handler respond in a format that the request's Accept header lists"
+    )]
     ProtobufWithSums,
-    #[error("reading the metrics handler's response body failed before the end; see the log of \
-        the server")]
+    #[error(
+        "reading the metrics handler's response body failed before the end; see the log of \
+        the server"
+    )]
     Body(#[source] BoxError),
     #[error("the body is not valid gzip: {0}; check the header Content-Encoding")]
     Gzip(#[from] io::Error),

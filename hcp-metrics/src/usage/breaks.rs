@@ -177,8 +177,11 @@ impl Breaks {
         if !self.foreign.is_empty() {
             let names = other_targets::shortened(&self.foreign, most).join(", ");
             let names = Printable::new(&names);
-            writeln!(f, "not checked, because these metrics are in no payload and seem to belong \
-                to other exporters: {names}")?;
+            writeln!(
+                f,
+                "not checked, because these metrics are in no payload and seem to belong \
+                to other exporters: {names}"
+            )?;
         }
         other_targets::write(f, "not checked", &self.other_targets, most)?;
         passed_over::write(f, &self.passed_over)?;
@@ -227,8 +230,11 @@ impl fmt::Display for Break {
             Harm::TargetDropped => return write!(f, "{selector}, but {rule} drops a whole target"),
             Harm::OverLimit => return write!(f, "{selector}, but {rule} exceeds a limit"),
             Harm::TargetRemoved => {
-                return write!(f, "{selector}, but {rule} lacks a target that the base (old) \
-                    configuration has");
+                return write!(
+                    f,
+                    "{selector}, but {rule} lacks a target that the base (old) \
+                    configuration has"
+                );
             }
             Harm::MissingLabel(label) => {
                 let label = Printable::new(label);

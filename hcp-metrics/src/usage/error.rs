@@ -20,8 +20,10 @@ pub enum UsageError {
     #[error("the payload of {0} has no samples; give the output of its /metrics")]
     EmptyPayload(Component),
     /// HyperShift takes no rules for the component from the SRE configuration.
-    #[error("HyperShift never uses relabel rules that are written for {0} in the SRE metrics set; \
-        leave out the payload of this component")]
+    #[error(
+        "HyperShift never uses relabel rules that are written for {0} in the SRE metrics set; \
+        leave out the payload of this component"
+    )]
     NotConfigurable(Component),
     /// The rules of a component are invalid.
     #[error("the rules of {0} are invalid: {1}")]

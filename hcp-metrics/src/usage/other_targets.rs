@@ -33,13 +33,19 @@ pub(super) fn write(
     if selectors.is_empty() {
         return Ok(());
     }
-    writeln!(f, "{effect}, because a payload has the metric of these selectors, but its target \
-        has other labels:")?;
+    writeln!(
+        f,
+        "{effect}, because a payload has the metric of these selectors, but its target \
+        has other labels:"
+    )?;
     shortened(selectors, most)
         .iter()
         .try_for_each(|selector| writeln!(f, "  {}", Printable::new(selector)))?;
-    writeln!(f, "  if your Prometheus changes labels such as job, give the target's labels as \
-        Prometheus stores them")
+    writeln!(
+        f,
+        "  if your Prometheus changes labels such as job, give the target's labels as \
+        Prometheus stores them"
+    )
 }
 
 /// Returns the first names, and then the number of the others.

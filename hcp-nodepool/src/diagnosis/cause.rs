@@ -199,8 +199,10 @@ impl Rule for Cause {
             Self::NoController => {
                 "run the controller for this cluster, or give the pool back to HyperShift"
             }
-            Self::Controller { .. } => "follow the advice in this report, or read the log of the \
-                hcp-nodepool controller",
+            Self::Controller { .. } => {
+                "follow the advice in this report, or read the log of the \
+                hcp-nodepool controller"
+            }
             Self::Quota { .. } => "raise the quota, or roll with maxSurge 0 and maxUnavailable 1",
             Self::Instance { .. } => "read the log of capi-provider in the control-plane namespace",
             Self::InstanceFailed { .. } => {

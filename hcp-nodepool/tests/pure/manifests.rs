@@ -149,7 +149,7 @@ fn tuning_that_will_not_work_is_found_before_it_is_applied() {
         (
             "{priority: 20, profile: a, match: [{label: tier}]}",
             "openshift-node",
-            "warning profile-arguments-ignored: spec.tuningConfig[0]: HyperShift ignores the kernel arguments of profile a, because labels select it; remove match and give these nodes a pool of their own",
+            "warning profile-arguments-ignored: spec.tuningConfig[0]: HyperShift ignores the kernel arguments of profile a, because labels select it; remove `match` from the profile's `recommend` entry, and give these nodes a pool of their own",
         ),
     ];
     for (recommend, profile, finding) in cases {

@@ -395,7 +395,7 @@ fn a_rollout_that_waits_says_for_which_node() {
     assert_eq!(does(&waits), [""; 0]);
     assert_eq!(
         waits.findings[0].to_string(),
-        "warning waits-for: a is being deleted: a volume is attached; look at the node's Machine if this takes long"
+        "warning waits-for: a is being deleted: a volume is attached; if this takes long, read the conditions and events of the node, and of its Machine if it has one"
     );
     let waits = plan(&Strategy::new(Update::OnDelete), 1, vec![node("a", "old", true)]);
     assert_eq!(

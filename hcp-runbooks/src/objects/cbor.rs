@@ -13,8 +13,12 @@ const BASE64: u64 = 22;
 
 pub(super) fn decode(value: &[u8]) -> Result<Value, Unreadable> {
     // The parser's own error can repeat a value.
-    let broken = || Unreadable::malformed("the CBOR is truncated or malformed, or has a value \
-        that cannot be converted to JSON");
+    let broken = || {
+        Unreadable::malformed(
+            "the CBOR is truncated or malformed, or has a value \
+        that cannot be converted to JSON",
+        )
+    };
     let mut rest = value;
     let parsed = ciborium::from_reader(&mut rest).ok().filter(|_| rest.is_empty());
     parsed.and_then(to_json).ok_or_else(broken)

@@ -60,16 +60,22 @@ pub enum PlanError {
     )]
     NoWave,
     /// A wave chooses no cluster. A misspelt label must not turn the canaries off.
-    #[error("the wave {0:?} selects no cluster that is part of this upgrade and not already in an \
-        earlier wave; correct its selector or its list of clusters, or remove the wave")]
+    #[error(
+        "the wave {0:?} selects no cluster that is part of this upgrade and not already in an \
+        earlier wave; correct its selector or its list of clusters, or remove the wave"
+    )]
     EmptyWave(String),
     /// A wave, or [`Upgrade::only`], names a cluster that is not there.
-    #[error("the upgrade names the HostedCluster {0:?}, which was not found; check the name, \
-        which must have the form NAMESPACE/NAME, and the management cluster")]
+    #[error(
+        "the upgrade names the HostedCluster {0:?}, which was not found; check the name, \
+        which must have the form NAMESPACE/NAME, and the management cluster"
+    )]
     NoCluster(String),
     /// [`Upgrade::pools`] names a pool that none of the clusters has.
-    #[error("no cluster of this upgrade has a NodePool {0:?}; check the NodePool's name, and \
-        write it without the namespace")]
+    #[error(
+        "no cluster of this upgrade has a NodePool {0:?}; check the NodePool's name, and \
+        write it without the namespace"
+    )]
     NoPool(String),
 }
 

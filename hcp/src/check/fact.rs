@@ -99,8 +99,10 @@ impl fmt::Display for Fact {
             }
             Self::Profile { object, profile, by_label } => {
                 let others = by_label.join(", ");
-                format!("{object}: gets the TuneD profile {profile}, or, where a label matches, \
-                    {others}")
+                format!(
+                    "{object}: gets the TuneD profile {profile}, or, where a label matches, \
+                    {others}"
+                )
             }
             Self::Applied { object, applied, nodes } => {
                 format!("{object}: {applied} of {nodes} nodes have applied their profile")

@@ -170,8 +170,11 @@ impl Source {
         ] {
             let found = resources.iter().find(|it| it.group == group && it.name == plural);
             let Some(resource) = found.cloned() else {
-                self.add_gap(plural, "API discovery did not find this resource type; check that \
-                    this is the management cluster");
+                self.add_gap(
+                    plural,
+                    "API discovery did not find this resource type; check that \
+                    this is the management cluster",
+                );
                 continue;
             };
             let only = Some((field, names.clone()));

@@ -126,8 +126,10 @@ impl Output {
         gaps.extend(counts.iter().filter(|(_, count)| **count > FINDINGS).map(|(table, count)| {
             Gap {
                 what: format!("index.html, {table:?}"),
-                why: format!("this table covers only {FINDINGS} of {count} findings; search the \
-                    files of the dump for the rest"),
+                why: format!(
+                    "this table covers only {FINDINGS} of {count} findings; search the \
+                    files of the dump for the rest"
+                ),
             }
         }));
         let mut index = open(&self.root.join("index.html"))?;

@@ -170,9 +170,10 @@ fn of_ending(
             "the console and all routes use this certificate; put a new certificate into this Secret",
             NextAction::InspectObject,
         ),
-        Renewer::Rotation => {
-            ("the operator that rotates this certificate should have renewed it by now", NextAction::InspectObject)
-        }
+        Renewer::Rotation => (
+            "the operator that rotates this certificate should have renewed it by now",
+            NextAction::InspectObject,
+        ),
     };
     let what = if first.is_ca { "the CA" } else { "the certificate" };
     let mut lines =

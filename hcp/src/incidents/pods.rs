@@ -32,17 +32,26 @@ const API_SERVER: &str = "kube-apiserver";
 const NEEDED: [(&str, &str); 16] = [
     ("etcd", "the API needs a majority of etcd's members"),
     (API_SERVER, "the API, and every controller of the cluster, need kube-apiserver"),
-    ("control-plane-operator", "changes, upgrades and the renewal of certificates wait for \
-        control-plane-operator"),
+    (
+        "control-plane-operator",
+        "changes, upgrades and the renewal of certificates wait for \
+        control-plane-operator",
+    ),
     ("router", "requests from outside pass through the router"),
-    ("kube-controller-manager", "new pods and the certificates of nodes wait for \
-        kube-controller-manager"),
+    (
+        "kube-controller-manager",
+        "new pods and the certificates of nodes wait for \
+        kube-controller-manager",
+    ),
     ("kube-scheduler", "new pods wait for kube-scheduler"),
     ("openshift-apiserver", "routes, projects and images need openshift-apiserver"),
     ("openshift-oauth-apiserver", "logins and their tokens need openshift-oauth-apiserver"),
     ("oauth-openshift", "logins need oauth-openshift"),
-    ("konnectivity-agent", "the API server reaches OpenShift's aggregated APIs through \
-        konnectivity-agent"),
+    (
+        "konnectivity-agent",
+        "the API server reaches OpenShift's aggregated APIs through \
+        konnectivity-agent",
+    ),
     ("ignition-server", "new nodes wait for ignition-server"),
     ("machine-approver", "new nodes wait for machine-approver"),
     ("cluster-api", "the creation and deletion of machines wait for cluster-api"),
@@ -176,7 +185,10 @@ fn incident(
         lines.push(format!("these wait in an init container: {}", some_of(waiting)));
     }
     if !followers.is_empty() {
-        lines.push(format!("these pods fail, probably because the API server fails: {}", names(followers)));
+        lines.push(format!(
+            "these pods fail, probably because the API server fails: {}",
+            names(followers)
+        ));
     }
 
     let mut object = ObjectName::new("Pod", around.namespace, &first.pod.name);

@@ -106,12 +106,20 @@ pub fn judge(namespace: &str, members: &[MemberSpace]) -> Option<Incident> {
     if let Some(capacity) = fullest.capacity.filter(|_| is_filling(fullest.share_of_claim(0))) {
         lines.push(format!(
             "{} {} % of the claim {claim} ({}); on a full volume, etcd stops",
-            if fullest.free.is_some() { "all files use" } else { "with its write-ahead log, that is about" },
+            if fullest.free.is_some() {
+                "all files use"
+            } else {
+                "with its write-ahead log, that is about"
+            },
             fullest.share_of_claim(0),
             size(capacity)
         ));
     }
-    let obstacle = if has_room { "" } else { ", but the claim has no room for the temporary copy of the database" };
+    let obstacle = if has_room {
+        ""
+    } else {
+        ", but the claim has no room for the temporary copy of the database"
+    };
     lines.push(format!("a defragmentation would free {}{obstacle}", size(free)));
     let filling = members.iter().filter(|member| is_filling(member.share()));
     let found = Incident::new(reason, object, &lines, Topic::Space);

@@ -95,10 +95,11 @@ fn incident(group: &[&Webhook]) -> Option<Incident> {
     let first = group.iter().min_by_key(|webhook| !webhook.blocks_drains)?;
     let (namespace, service) = &first.service;
     let (state, remedy) = match first.backend {
-        Backend::Missing => {
-            ("does not exist", "delete the webhook configuration if the webhook's server was \
-                uninstalled")
-        }
+        Backend::Missing => (
+            "does not exist",
+            "delete the webhook configuration if the webhook's server was \
+                uninstalled",
+        ),
         _ => ("has no ready endpoint", "start its pods"),
     };
     let names: Vec<_> = group.iter().map(|webhook| webhook.name.clone()).collect();
@@ -109,7 +110,10 @@ fn incident(group: &[&Webhook]) -> Option<Incident> {
             "the Service {namespace}/{service} of the webhook {} {state}",
             some_of(&names)
         )),
-        format!("the API refuses the requests that match the webhook, for {}{drains}", some_of(resources)),
+        format!(
+            "the API refuses the requests that match the webhook, for {}{drains}",
+            some_of(resources)
+        ),
         format!("{remedy}, or ask its owner to set failurePolicy: Ignore"),
     ];
     let topic = Topic::Webhooks {

@@ -234,7 +234,10 @@ impl Config {
             );
         }
         if self.requests_per_second < LOWEST_LIMIT {
-            return refuse("requests_per_second", "the limit is too low for even one probe of etcd; set at least 10");
+            return refuse(
+                "requests_per_second",
+                "the limit is too low for even one probe of etcd; set at least 10",
+            );
         }
         self.check_metrics()?;
         self.metrics_proxy.iter().try_for_each(MetricsProxyConfig::check)?;

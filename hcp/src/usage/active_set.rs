@@ -79,7 +79,10 @@ fn of_operator(deployment: &Value) -> Result<MetricsSet, String> {
             set.map_err(|error| error.to_string())
         }
         None if container["envFrom"].is_null() => Ok(MetricsSet::default()),
-        _ => Err("the operator takes environment variables from another object (valueFrom or envFrom)".to_owned()),
+        _ => Err(
+            "the operator takes environment variables from another object (valueFrom or envFrom)"
+                .to_owned(),
+        ),
     }
 }
 
@@ -107,7 +110,11 @@ impl fmt::Display for ActiveSet {
                 writeln!(f, "{name} has the metrics set {set} of its own, which takes precedence")?;
             }
             Err(cause) => {
-                writeln!(f, "it is not known whether {name} has its own metrics set: {}", Printable::new(cause))?;
+                writeln!(
+                    f,
+                    "it is not known whether {name} has its own metrics set: {}",
+                    Printable::new(cause)
+                )?;
             }
         }
         self.step().map_or(Ok(()), |step| {
@@ -146,7 +153,11 @@ mod tests {
             (json!([set("sre")]), None, ["METRICS_SET=SRE\n", ""]),
             (json!([set("Some")]), None, ["not known: invalid metrics set", "oc set env"]),
             (json!([{ "name": METRICS_SET, "valueFrom": {} }]), None, ["not known", "oc set env"]),
-            (json!([set("SRE")]), Some("All"), ["metrics set All of its own", "oc patch -n clusters"]),
+            (
+                json!([set("SRE")]),
+                Some("All"),
+                ["metrics set All of its own", "oc patch -n clusters"],
+            ),
             (json!([]), Some("SRE"), ["metrics set SRE of its own", ""]),
         ] {
             let pod = json!({ "containers": [{ "name": "operator", "env": variables }] });

@@ -39,7 +39,8 @@ impl PrometheusApi {
         metrics.retain(|metric| !recorded.contains(name_of(metric)));
         if metrics.is_empty() {
             let jobs = &self.json("v1/label/job/values", "", true).await?["data"];
-            let remedy = format!("check that the job's targets are up, and that the job is one of {jobs}");
+            let remedy =
+                format!("check that the job's targets are up, and that the job is one of {jobs}");
             return Err(failed(job, format!("there are none; {remedy}")));
         }
         let metadata = self.json("v1/metadata", "", true).await?;

@@ -153,7 +153,9 @@ impl PrometheusApi {
         }
         // Thanos answers without the rules of a server that it cannot reach.
         if let Some(warning) = answer["warnings"][0].as_str() {
-            return Err(failed(format!("rules may be missing, because the server warns: {warning}")));
+            return Err(failed(format!(
+                "rules may be missing, because the server warns: {warning}"
+            )));
         }
         Ok(Usage::read(&Input::from_bytes(self.url.as_str(), bytes)?)?)
     }

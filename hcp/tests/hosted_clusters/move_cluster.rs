@@ -954,7 +954,7 @@ async fn a_person_chooses_the_data_if_both_sides_have_served() {
         // The destination cannot give a new backup, so the undo must not forget the old one.
         let (dead, _) = faulty_client(&destination, |_| Some(KubeFault::Before(Harm::Status(500))));
         let refused = world.request_with(&source, &dead).undo(true).run(|_| {}).await.unwrap_err();
-        assert!(refused.to_string().contains("cannot take a new backup"), "{refused}");
+        assert!(refused.to_string().contains("cannot replace it with a new backup"), "{refused}");
         assert!(plan().await.to_string().contains("stop etcd on the source (done)"));
         world.undo_with(give_up_destination()).await.unwrap();
         world.is_ready().await;

@@ -262,7 +262,7 @@ pub(crate) async fn crash_loop(bed: &Bed, _: &Ctl) {
     let problem = only_problem(bed, 11, Reason::PodFailing, "Pod").await;
     delete(&pods, &pod).await;
     assert!(
-        problem.message.contains("restarts: ") && problem.message.contains("machines wait for it")
+        problem.message.contains("restarts: ") && problem.message.contains("machines wait for")
     );
     until_ok(bed).await;
 }

@@ -148,7 +148,7 @@ fn the_status_shows_an_upgrade_that_no_run_continues() {
     played.set_record(&record("4.21.2"));
     assert_eq!(
         UpgradeStatus::of(&clusters([&played], "4.21")[0], START).to_string(),
-        "clusters/a at 4.21.2: 4.19.2 -> 4.21.2, 1 of 2 parts done; waits for a run to take the next step\n  \
+        "clusters/a at 4.21.2: 4.19.2 -> 4.21.2, 1 of 2 parts done; waits for an upgrade command or controller to start the next rollout\n  \
          hosted cluster at 4.21.2: done\n  node pool a-0 at 4.19.2: waits"
     );
 }

@@ -153,7 +153,8 @@ async fn narrate(
 impl Fold {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
         let (store, name) = (self.store.open()?, kube.stored_name(&self.cluster)?);
-        let backup = during("building a point-in-time backup", Box::pin(store.fold(&name, self.at))).await?;
+        let backup =
+            during("building a point-in-time backup", Box::pin(store.fold(&name, self.at))).await?;
         output.either(rows(from_ref(&backup)), &backup)?;
         note(format!("To use this point-in-time backup, add --backup {}.", backup.id()));
         Ok(Exit::Done)

@@ -262,7 +262,8 @@ impl Restore {
         );
         if self.consent.agree(plan, &json!({ "save_survivor": true }), output).await? {
             let backup =
-                reporting("backing up the surviving member", Box::pin(saving(&self.store.open()?))).await?;
+                reporting("backing up the surviving member", Box::pin(saving(&self.store.open()?)))
+                    .await?;
             output.show(&backup)?;
             note(format!("next: {}", restore_anew(backup.id())));
         }

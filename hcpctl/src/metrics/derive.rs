@@ -63,8 +63,10 @@ impl Derive {
 fn unseen_dashboards(usage: &Usage) -> &'static str {
     let has = |kind| usage.queries().iter().any(|query| query.user.kind == kind);
     match (has(UserKind::Panel), has(UserKind::Logged)) {
-        (_, true) => "the rules do not take into account dashboards that are neither in --queries \
-            nor in the query log",
+        (_, true) => {
+            "the rules do not take into account dashboards that are neither in --queries \
+            nor in the query log"
+        }
         (true, false) => {
             "the rules do not take into account dashboards that are not in --queries; add \
              --query-log to include the dashboards that are in use"

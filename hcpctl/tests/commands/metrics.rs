@@ -53,7 +53,12 @@ fn an_answer_that_may_lack_rules_is_refused() {
     let empty = json!({ "status": "success", "data": { "groups": [] } });
     for (head, body, code, words) in [
         ("200 OK", whole.to_string(), 0, "etcd: keeps 1 of"),
-        ("200 OK", partial.to_string(), 3, "rules may be missing, because it warns: a store"),
+        (
+            "200 OK",
+            partial.to_string(),
+            3,
+            "rules may be missing, because the server warns: a store",
+        ),
         ("200 OK", empty.to_string(), 3, "query of a rule"),
         ("200 OK", "<html>Log in</html>".to_owned(), 3, "not that of Prometheus"),
         ("302 Found\r\nLocation: /login", String::new(), 3, "status 302"),

@@ -219,7 +219,7 @@ fn metrics_explain_and_proxy_see_a_series_as_prometheus_does() {
         &[
             ("metrics explain -f job.yaml h_bucket{le=\"3\"}", 0, "no rule drops"),
             ("metrics explain -f job.yaml h_bucket{le=\"3\"} --prometheus2", 0, ": dropped"),
-            ("metrics explain -f job.yaml up", 0, "adds its own up after"),
+            ("metrics explain -f job.yaml up", 0, "generates its own series up after"),
             ("metrics explain -f nameless.yaml m{a=\"1\"}", 0, "refuses the whole scrape"),
             (proxy, 2, "differ in the label instance"),
             (&format!("{proxy} --target-label instance=b:1"), 3, "--target-token-file"),

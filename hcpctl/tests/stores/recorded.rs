@@ -58,7 +58,7 @@ fn the_frozen_recording_gives_each_moment() {
     assert!(
         ends(&mut run("get clusters/prod cm/web -n shop"), 0)
             .1
-            .contains("recorded up to revision 7")
+            .contains("recorded later writes, up to revision 7")
     );
     assert_eq!(json(&mut run("get clusters/prod cm/web -n shop"), 0)["data"]["a"], "1");
 }

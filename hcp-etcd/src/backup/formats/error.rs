@@ -30,7 +30,7 @@ pub(in crate::backup) const NO_ETCD: &str = "install etcd, or name the directory
 #[non_exhaustive]
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
-    /// The configuration of a store cannot be used. See also
+    /// A setting or an argument does not allow the operation. See also
     /// [`needs_recipients`](Self::needs_recipients).
     #[error("the backup or restore operation cannot proceed: {0}")]
     Config(String),
@@ -58,7 +58,9 @@ pub enum BackupError {
     #[error(transparent)]
     Snapshot(#[from] ApiError),
     /// An object differs from what was written.
-    #[error("{object} {problem}; if backup data are affected, use another backup, or take a new one")]
+    #[error(
+        "{object} {problem}; if backup data are affected, use another backup, or take a new one"
+    )]
     Damaged {
         /// The object.
         object: String,
@@ -74,7 +76,9 @@ pub enum BackupError {
         problem: String,
     },
     /// There is already a backup for the same time.
-    #[error("{object} already exists in the backup store; list the backups to check that existing backup")]
+    #[error(
+        "{object} already exists in the backup store; list the backups to check that existing backup"
+    )]
     AlreadyTaken {
         /// The manifest of the other backup.
         object: String,

@@ -223,7 +223,12 @@ impl fmt::Display for Span {
 
 impl fmt::Display for Folded {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "built from the backup {} at revision {} and the later recorded changes: ", self.base.escape_debug(), self.base_revision)?;
+        write!(
+            f,
+            "built from the backup {} at revision {} and the later recorded changes: ",
+            self.base.escape_debug(),
+            self.base_revision
+        )?;
         match self.proved_revision {
             Some(revision) => {
                 write!(f, "the data up to revision {revision} match a hash from etcd")?;

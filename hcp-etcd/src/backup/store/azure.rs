@@ -62,7 +62,8 @@ impl BackupStore {
         };
         if !is_name(&config.account) || !is_name(&config.container) {
             return Err(BackupError::Config(
-                "the Azure storage account or the container is malformed; write only its name".to_owned(),
+                "the Azure storage account or the container is malformed; write only its name"
+                    .to_owned(),
             ));
         }
         if let Some(url) = builder.get_config_value(&AzureConfigKey::Endpoint) {

@@ -80,8 +80,10 @@ impl StoreConfig {
             return Ok(store);
         }
         #[cfg(not(feature = "compression"))]
-        return Err(refused("compressed backups are not supported by this build; \
-            build this program with the feature compression"));
+        return Err(refused(
+            "compressed backups are not supported by this build; \
+            build this program with the feature compression",
+        ));
         #[cfg(feature = "compression")]
         Ok(store.with_compression())
     }
@@ -105,8 +107,10 @@ impl StoreConfig {
             // A store that an earlier version has made there must still open.
             if self.url.split('/').next() == Some("~") && !std::path::Path::new(&self.url).exists()
             {
-                return Err(refused("the backup store's path begins with ~, which only a shell \
-                    expands; write the full path"));
+                return Err(refused(
+                    "the backup store's path begins with ~, which only a shell \
+                    expands; write the full path",
+                ));
             }
             if self.endpoint.is_some() || self.region.is_some() {
                 return Err(refused(
@@ -137,11 +141,15 @@ impl StoreConfig {
                 BackupStore::azure(&config)
             }
             #[cfg(not(feature = "gcs"))]
-            ("gs", _) => Err(refused("gs:// stores are not supported by this build; \
-                build this program with the feature gcs")),
+            ("gs", _) => Err(refused(
+                "gs:// stores are not supported by this build; \
+                build this program with the feature gcs",
+            )),
             #[cfg(not(feature = "azure"))]
-            ("azure", _) => Err(refused("azure:// stores are not supported by this build; \
-                build this program with the feature azure")),
+            ("azure", _) => Err(refused(
+                "azure:// stores are not supported by this build; \
+                build this program with the feature azure",
+            )),
             _ => Err(refused(FORMS)),
         };
         Ok(store?.in_folder(folder))
@@ -174,8 +182,10 @@ impl StoreConfig {
     fn with_signatures(&self, store: BackupStore) -> Result<BackupStore, BackupError> {
         match (&self.signing_key_file, &self.trusted_keys_file) {
             (None, None) => Ok(store),
-            _ => Err(refused("signed backups are not supported by this build; \
-                build this program with the feature signatures")),
+            _ => Err(refused(
+                "signed backups are not supported by this build; \
+                build this program with the feature signatures",
+            )),
         }
     }
 
@@ -200,8 +210,10 @@ impl StoreConfig {
     fn with_keys(&self, store: BackupStore) -> Result<BackupStore, BackupError> {
         match (self.recipients.as_slice(), &self.recipients_file, &self.identity_file) {
             ([], None, None) => Ok(store),
-            _ => Err(refused("encrypted backups are not supported by this build; \
-                build this program with the feature age")),
+            _ => Err(refused(
+                "encrypted backups are not supported by this build; \
+                build this program with the feature age",
+            )),
         }
     }
 }

@@ -81,8 +81,7 @@ impl BackupStore {
         let began = Instant::now();
         let scratch = self.scratch()?;
         if SocketAddr::from_pathname(scratch.path().join(SOCKET)).is_err() {
-            let problem =
-                "the path of the scratch directory is too long for the Unix socket of the test etcd \
+            let problem = "the path of the scratch directory is too long for the Unix socket of the test etcd \
                  that a drill (test restore) starts; choose a scratch directory with a shorter path";
             return Err(BackupError::Config(problem.to_owned()));
         }

@@ -50,8 +50,13 @@ impl BackupStore {
 
     async fn read_record_back<T: DeserializeOwned>(&self, path: &Path) -> Result<T, BackupError> {
         let stored = self.record(path, &[]).await?;
-        stored.ok_or_else(|| damaged(path, "(a bookkeeping file without backup data) is missing, \
-            though the store has confirmed the upload"))
+        stored.ok_or_else(|| {
+            damaged(
+                path,
+                "(a bookkeeping file without backup data) is missing, \
+            though the store has confirmed the upload",
+            )
+        })
     }
 
     /// Reads a record. `listed` may have its entry in a listing.
@@ -63,8 +68,13 @@ impl BackupStore {
         let Some(bytes) = self.small_listed(path, listed).await? else { return Ok(None) };
         let mut lines = bytes.splitn(2, |byte| *byte == b'\n');
         let [json, signature] = [(); 2].map(|()| lines.next().unwrap_or_default());
-        let unreadable = |_| damaged(path, "(a bookkeeping file without backup data) is \
-            damaged, or was not written by this program");
+        let unreadable = |_| {
+            damaged(
+                path,
+                "(a bookkeeping file without backup data) is \
+            damaged, or was not written by this program",
+            )
+        };
         let Envelope { format, path: own, record } =
             serde_json::from_slice(json).map_err(unreadable)?;
         if format > FORMAT {

@@ -58,11 +58,15 @@ impl SumWarning {
     pub const fn remedy(&self) -> &'static str {
         match self {
             Self::OtherType { .. } => "name only counters and classic histograms for the sums",
-            Self::Renamed { .. } => "move the renaming rule to Prometheus, so that it runs after \
-                the series are summed",
+            Self::Renamed { .. } => {
+                "move the renaming rule to Prometheus, so that it runs after \
+                the series are summed"
+            }
             Self::BoundChanged { .. } => "keep the label le",
-            Self::UnequalBuckets { .. } => "keep a label that separates histograms with different \
-                bucket bounds",
+            Self::UnequalBuckets { .. } => {
+                "keep a label that separates histograms with different \
+                bucket bounds"
+            }
             Self::NotFinite { .. } => "fix the target",
             Self::NoFamily => "write the name from the TYPE line, without _bucket",
         }

@@ -37,7 +37,7 @@ pub(crate) struct PlanState<S> {
     pub(crate) is_continued: bool,
     /// The key that the caller has given.
     pub(crate) key: Option<String>,
-    /// The reason why an unfinished run can only be undone.
+    /// The reason why an unfinished run cannot continue now. The run can still be undone.
     pub(crate) obstacle: Option<Box<Stopped>>,
     /// The risks that the forecast has found, the worst first.
     pub(crate) warnings: Vec<Reason>,

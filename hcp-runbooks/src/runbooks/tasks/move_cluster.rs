@@ -39,8 +39,7 @@ use crate::runbooks::rules::notice::Notice;
 
 const LOG_TARGET: &str = "hcp::runbooks::move_cluster";
 
-const UNSEEN_ARRIVAL: &str =
-    "the reported downtime ends when the API became ready, not when the first node reconnected, \
+const UNSEEN_ARRIVAL: &str = "the reported downtime ends when the API became ready, not when the first node reconnected, \
         because no node was seen to connect";
 
 /// A planned move. Use [`move_cluster`](crate::runbooks::move_cluster()) instead, which explains it.

@@ -277,8 +277,10 @@ impl fmt::Display for RestoreInPlace {
             return f.write_str("This restore is being undone.");
         }
         if let Some(obstacle) = obstacle {
-            f.write_str("This restore has not finished its first step, and may have paused the \
-                cluster. Either undo it, or run it again after you have resolved the following: ")?;
+            f.write_str(
+                "This restore has not finished its first step, and may have paused the \
+                cluster. Either undo it, or run it again after you have resolved the following: ",
+            )?;
             return obstacle.fmt(f);
         }
         if let Some(survivors) = &self.details.survivors {

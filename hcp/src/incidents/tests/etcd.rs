@@ -21,7 +21,7 @@ fn a_member_is_reported_before_its_quota_or_its_claim_is_full() {
             2_000,
             8_000,
             3,
-            Some((EtcdNearlyFull, ExpandClaim, "no room for its second file")),
+            Some((EtcdNearlyFull, ExpandClaim, "no room for the temporary copy")),
         ),
         (5_700, 5_700, 8_000, 3, Some((EtcdFilling, MeasureEtcd, "76 % of the claim data-etcd-0"))),
         (1_500, 1_500, 2_000, 3, Some((EtcdNearlyFull, ExpandClaim, "94 % of the claim"))),

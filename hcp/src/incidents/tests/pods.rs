@@ -175,7 +175,9 @@ fn the_incident_names_the_container_and_what_waits() {
     );
     assert_eq!(found.next_action, NextAction::ReadLastLog);
     assert!(
-        found.message.ends_with("need it\nthese wait in an init container: oauth-openshift"),
+        found
+            .message
+            .ends_with("need kube-apiserver\nthese wait in an init container: oauth-openshift"),
         "{}",
         found.message
     );

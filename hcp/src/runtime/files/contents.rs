@@ -198,8 +198,7 @@ impl Contents {
         }
         let known = given.or_else(|| self.start());
         if known.is_none() && self.newest_change() == Timestamp::default() {
-            let text =
-                "no object in the files has a timestamp, so they look like manifests; use `hcpctl \
+            let text = "no object in the files has a timestamp, so they look like manifests; use `hcpctl \
                  check` for manifests";
             return Ok((saved, false, StatusNotice::new("dump", text)));
         }
@@ -219,8 +218,11 @@ impl Contents {
             if (newest..later).contains(&saved) {
                 (saved, "the latest time at which the files can have been collected")
             } else {
-                (later, "16 minutes after the newest change, because the files do not say when \
-                    they were collected")
+                (
+                    later,
+                    "16 minutes after the newest change, because the files do not say when \
+                    they were collected",
+                )
             }
         };
         Ok((

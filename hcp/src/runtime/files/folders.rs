@@ -150,9 +150,10 @@ impl Folders {
             }
         }
         if !extras.is_empty() {
-            named
-                .notes
-                .push(format!("these archives and additional folders were left out: {}", some_of(&extras)));
+            named.notes.push(format!(
+                "these archives and additional folders were left out: {}",
+                some_of(&extras)
+            ));
         }
         named
     }

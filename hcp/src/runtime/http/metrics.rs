@@ -23,8 +23,7 @@ impl Collector for StatusMetrics {
             .map(|status| (&*status.cluster, &*status.control_plane_namespace, &status.problems));
         let all = clusters.chain([("", "", &fleet.problems)]);
 
-        let help =
-            "The number of problems on the status page. The label cluster is empty for problems of \
+        let help = "The number of problems on the status page. The label cluster is empty for problems of \
              this process or of the management cluster.";
         let mut family = encoder.encode_descriptor("attention", help, None, Gauge)?;
         for (cluster, plane, problems) in all.clone() {

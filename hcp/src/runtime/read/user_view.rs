@@ -80,8 +80,13 @@ async fn traffic(hosted: &Client) -> Result<Seen<Traffic>, Error> {
         return Ok(Seen::Read(first));
     }
     sleep(SAMPLE).await;
-    let other = || Seen::Absent("the two samples of the API server's metrics came from different \
-        replicas, and cannot be compared".to_owned());
+    let other = || {
+        Seen::Absent(
+            "the two samples of the API server's metrics came from different \
+        replicas, and cannot be compared"
+                .to_owned(),
+        )
+    };
     Ok(counters(hosted).await?.since(&first).map_or_else(other, Seen::Read))
 }
 

@@ -85,9 +85,10 @@ impl Acceptances {
         let valid = cluster.annotations().iter().filter_map(|(key, text)| {
             let id = key.strip_prefix(PREFIX)?;
             let Some(found) = Acceptance::parse(text) else {
-                let text =
-                    format!("the annotation {key} has no effect; its value must be JSON with the \
-                        fields format (1), until (a timestamp) and why (a reason)");
+                let text = format!(
+                    "the annotation {key} has no effect; its value must be JSON with the \
+                        fields format (1), until (a timestamp) and why (a reason)"
+                );
                 notices.push(StatusNotice::new("acceptance", &text));
                 return None;
             };

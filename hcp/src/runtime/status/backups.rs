@@ -20,9 +20,12 @@ pub(crate) fn of_backups(
         None => newest.is_none().then(|| "the store has no backup of this cluster".to_owned()),
     };
     let keys = newest.into_iter().flat_map(|newest| &newest.unsaved_keys).map(|key| {
-        format!("its Secrets cannot be read without the encryption key {}; take whole backups \
+        format!(
+            "its Secrets cannot be read without the encryption key {}; take whole backups \
             (etcd plus the cluster's objects and keys), or save the key yourself and name it in \
-            store.saved_keys", key.name)
+            store.saved_keys",
+            key.name
+        )
     });
     let shards =
         has_shards.then(|| "the shards of etcd are not saved; save them in another way".to_owned());

@@ -35,7 +35,9 @@ impl FleetStatus {
         let lines = groups.iter().map(|(&(cause, count, error), parts)| {
             let line = line(parts, cause, error);
             match cause {
-                Omission::NotAsked => format!("{line}; ask for the status of a single cluster to get more checks"),
+                Omission::NotAsked => {
+                    format!("{line}; ask for the status of a single cluster to get more checks")
+                }
                 _ if count == self.clusters.len() => line,
                 _ => format!("in {count} of {} clusters: {line}", self.clusters.len()),
             }

@@ -59,7 +59,9 @@ impl Prober {
             return None;
         }
         let Some(check) = healthy.check.repeat().await else {
-            self.doubt(Some("a health check has failed; a full probe of the members follows".to_owned()));
+            self.doubt(Some(
+                "a health check has failed; a full probe of the members follows".to_owned(),
+            ));
             return None;
         };
         Some(Healthy { check, ..healthy })
@@ -75,7 +77,9 @@ impl Prober {
         let permit = if let Ok(permit) = timeout(HEAD_START, &mut waiting).await {
             permit
         } else {
-            self.doubt(Some("the probe of this etcd is queued behind the probes of other clusters".to_owned()));
+            self.doubt(Some(
+                "the probe of this etcd is queued behind the probes of other clusters".to_owned(),
+            ));
             waiting.await
         };
         let mut probing = self.probe(depth, check).boxed();

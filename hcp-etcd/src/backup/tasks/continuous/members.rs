@@ -97,9 +97,13 @@ impl Etcd for Members {
 
     async fn agreed_hash(&self) -> Option<HashKv> {
         let (seen, diagnosis) = self.compare().await;
-        let chosen = source(&seen, &diagnosis, None)
-            .inspect_err(|why| warn!(why, "the members report no hash (HashKV), so point-in-time \
-                backups cannot be verified against etcd"));
+        let chosen = source(&seen, &diagnosis, None).inspect_err(|why| {
+            warn!(
+                why,
+                "the members report no hash (HashKV), so point-in-time \
+                backups cannot be verified against etcd"
+            )
+        });
         seen.member(chosen.ok()?.0)?.hash.clone()?.ok()
     }
 

@@ -82,7 +82,8 @@ impl ChangeChecks {
         })?;
         let auth = client.auth_state(&member.name).await;
         let mut unread = auth.revision.is_none().then(|| {
-            "users or roles have changed (the member's client URL does not serve /metrics)".to_owned()
+            "users or roles have changed (the member's client URL does not serve /metrics)"
+                .to_owned()
         });
         let settings = Settings::of(member, auth);
         let mut state =

@@ -126,8 +126,10 @@ impl Survivors {
         match member.or_else(|| Some(("the backup", self.backup.as_ref()?.revision))) {
             _ if revision <= 1 => "is empty".to_owned(),
             Some((holder, newest)) if newest > revision => {
-                format!("restoring this copy loses the writes up to revision {newest}, which \
-                    {holder} has")
+                format!(
+                    "restoring this copy loses the writes up to revision {newest}, which \
+                    {holder} has"
+                )
             }
             _ => "has the newest data that were found".to_owned(),
         }

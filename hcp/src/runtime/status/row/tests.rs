@@ -244,7 +244,7 @@ fn a_daily_backup_is_missed_on_the_same_day() {
         waiting.status.backups.as_ref().unwrap().summary,
         "25 h ago, but its encryption key is not saved"
     );
-    let incomplete = "backup: its Secrets cannot be read without the encryption key key-1; take whole backups, or save the key and name it in saved_keys";
+    let incomplete = "backup: its Secrets cannot be read without the encryption key key-1; take whole backups (etcd plus the cluster's objects and keys), or save the key yourself and name it in store.saved_keys";
     assert_eq!(waiting.attention(), [incomplete]);
     assert_eq!(waiting.finish().problems[0].reason, Reason::BackupIncomplete);
     let late = ["backup: the newest backup is 26 h ago, and the next was due 2 h ago", incomplete];
