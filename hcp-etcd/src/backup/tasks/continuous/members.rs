@@ -102,7 +102,7 @@ impl Etcd for Members {
                 why,
                 "the members report no hash (HashKV), so point-in-time \
                 backups cannot be verified against etcd"
-            )
+            );
         });
         seen.member(chosen.ok()?.0)?.hash.clone()?.ok()
     }
