@@ -119,7 +119,8 @@ impl SnapshotError {
     pub fn remedy(&self) -> &'static str {
         match self {
             Self::Io { .. } => "fix the file system or its permissions and try again",
-            Self::NotAFile { .. } => "give the path of a file saved from a member",
+            Self::NotAFile { .. } => "give the path of an etcd snapshot file, such as one \
+                written by `etcdctl snapshot save`",
             Self::NoTrailer { .. } => {
                 "if this is a copy of member/snap/db, or a gzip, zip or zstd file, import it as a backup; \
                  otherwise it is truncated or padded: fetch it again from where it is stored or take a new \
@@ -223,7 +224,7 @@ pub enum Rule {
     #[error("neither bbolt meta page of the database is valid")]
     MetaInvalid,
     /// The page size must be a power of two between 1 KiB and 16 MiB, and must fit the place of the meta page.
-    #[error("the database's page size {size} is not possible here")]
+    #[error("the database's header gives an invalid page size of {size} bytes")]
     PageSize {
         /// The page size in the meta page, in bytes.
         size: u32,

@@ -345,9 +345,10 @@ impl<'a> Place<'a> {
         if revision >= self.latest_revision()? {
             return Ok(());
         }
-        let problem = "have a lower revision than its old data, so clients would miss changes; set the restore's \
-            start time (option `began`, from which the new revision is computed) to the current \
-            time, or move the old data away and restart all clients";
+        let problem = "have a lower revision than its old data, so clients would miss changes; \
+            the new revision is computed from the restore's start time, so check the clock and \
+            begin a new restore at the current time (library callers set the option `began`), or \
+            move the old data away and restart all clients";
         Err(RestoreError::Unproved {
             member: self.member.name.clone(),
             problem: problem.to_owned(),

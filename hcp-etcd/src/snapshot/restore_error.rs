@@ -28,9 +28,9 @@ pub enum RestoreError {
     },
     /// Only a minority of the cluster should be restored. The others would still have the quorum, with other data.
     #[error(
-        "{} would go on without the restored data, because fewer members than a quorum would be \
-         restored; restore all members together, or, if the other members are gone for good, give \
-         the restored members new names",
+        "{} would go on running with the old data, because this restore lists fewer members than \
+         a quorum of the old cluster; list and restore all members, or, if the other members are \
+         gone for good, restore under member names that the old cluster did not have",
         .others.join(" and ")
     )]
     Minority {
@@ -56,10 +56,10 @@ pub enum RestoreError {
     },
     /// The member keeps its log in another directory.
     #[error(
-        "etcd with the data in {} keeps its write-ahead log elsewhere (--wal-dir), and would write \
-         that log over the restored data; run the restore on this host, and give it the path of \
-         that WAL directory; or rename the subdirectory `member` of the data directory, and start \
-         etcd without --wal-dir",
+        "{} has a database but no write-ahead log, so etcd probably runs with --wal-dir, and \
+         would replay its old log over the restored data; either restore this member on its own \
+         host and give the restore the path of that WAL directory, or rename the subdirectory \
+         `member` of the data directory, restore again, and start etcd without --wal-dir",
         .data_dir.display()
     )]
     LogElsewhere {
@@ -110,7 +110,8 @@ pub enum RestoreError {
         source: io::Error,
     },
     /// The same restore has made the data of this member, and etcd has written to them since.
-    #[error("{} is already restored, and has newer writes; nothing was changed, so start etcd", .data_dir.display())]
+    #[error("{} is already restored, and etcd has written to it since that restore; nothing was \
+        changed now, and you can start etcd with this data directory", .data_dir.display())]
     #[non_exhaustive]
     AlreadyRestored {
         /// The data directory of the member.

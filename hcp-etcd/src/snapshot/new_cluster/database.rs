@@ -122,8 +122,9 @@ impl NewCluster {
         if found.revisions_hash != crc32c_append(snapshot.revisions_hash, &self.raised_row()) {
             Err(self.unproved(DIFFERENT))
         } else if found.revision != self.revision || compacted != self.revision {
-            Err(self.unproved("do not have the expected revision (a restore must bump the revision, and mark it as \
-                compacted)"))
+            Err(self.unproved("do not have the expected revision: the program that wrote them \
+                did not bump the revision and mark it as compacted as requested, so clients \
+                might not notice the restore"))
         } else if found.members.len() != self.members.len() || !self.members.iter().all(is_listed) {
             Err(self.unproved("belong to other members"))
         } else {

@@ -298,7 +298,8 @@ impl Recorder {
             return;
         }
         let cause =
-            "the store or etcd did not answer while the continuous backup was shutting down"
+            "the continuous backup was shut down before it could confirm that all changes are \
+             stored, so the last writes to etcd may not be recorded"
                 .to_owned();
         if (self.log_filter)(&not_recorded(cause, None)) {
             warn!(
@@ -453,7 +454,9 @@ impl Recorder {
     fn report_gap(&self, why: Gap) {
         warn!(hosted_cluster = self.label, %why, "the recording has a gap");
         let gap = not_recorded(
-            format!("{why}, so a new point-in-time recovery window begins with a new backup"),
+            format!("{why}, so the continuous backup will start a new point-in-time recovery \
+                 window by itself; it takes the backup for that window automatically, unless a \
+                 suitable one is already stored"),
             None,
         );
         self.state.send_modify(|state| state.problem = Some(Arc::new(gap)));

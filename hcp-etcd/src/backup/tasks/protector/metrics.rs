@@ -34,7 +34,8 @@ impl ProtectorMetrics {
     pub fn register(registry: &mut Registry) -> Self {
         let etcd = EtcdMetrics::register(registry.sub_registry_with_prefix("hcp_etcd"));
         let all = Self { etcd, problems: Family::default(), ready: Family::default() };
-        let help = "The number of problems for each reason that has any";
+        let help = "Current problems of a cluster, by reason; a reason without problems has no \
+            series";
         registry.register("hcp_problems", help, all.problems.clone());
         let help = "1 while the continuous backup writes a cluster's changes to the backup store";
         registry.register("hcp_protector_ready", help, all.ready.clone());

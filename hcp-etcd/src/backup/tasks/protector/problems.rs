@@ -139,7 +139,10 @@ impl Seen {
             problems.push(Reason::BackupMissing.with("a backup is overdue"));
         }
         problems.extend(self.newest.iter().flat_map(|newest| &newest.unsaved_keys).map(|key| {
-            Reason::BackupIncomplete.with(format_args!("some values cannot be read without the encryption key {}; save the key outside the backup store, and name it as a saved key in the backup settings", key.name.escape_debug()))
+            Reason::BackupIncomplete.with(format_args!("some values cannot be read without the \
+                encryption key {}, which Kubernetes uses for encryption at rest; save the key \
+                outside the backup store, then give its name in the saved-key option, so that \
+                later backups count as complete", key.name.escape_debug()))
         }));
         problems
             .extend(self.obstacle.iter().map(|obstacle| Reason::BackupIncomplete.with(obstacle)));
@@ -149,7 +152,9 @@ impl Seen {
         if is_late || problem.is_some() {
             let why = problem.as_deref().map_or_else(
                 || {
-                    "the continuous backup has not confirmed recently that all changes are stored"
+                    "for more than 2 minutes, the continuous backup has not confirmed that all \
+                     changes are stored, so the latest writes may not be restorable; it keeps \
+                     trying by itself"
                         .to_owned()
                 },
                 causes,

@@ -73,7 +73,9 @@ impl HostRestored {
             if !has_address {
                 write!(
                     f,
-                    "\nwarning: that host lacks the peer address of {member}; check the address before you start etcd"
+                    "\nwarning: the peer URL of {member} could not be matched to an address of \
+                     the host {host}; before you start etcd, check that the URL is correct, and \
+                     that {member} was restored on the right host"
                 )?;
             }
         }

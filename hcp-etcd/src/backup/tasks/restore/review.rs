@@ -209,7 +209,9 @@ impl fmt::Display for Findings {
         if self.has_alarm {
             writeln!(
                 f,
-                "warning: these data have an alarm (an etcd alarm that was active at the time of the backup), so the restored etcd refuses writes until you disarm the alarm"
+                "warning: these data have an alarm that was active in etcd at the time of the \
+                 backup, so the restored etcd refuses writes until you disarm the alarm with \
+                 `etcdctl alarm disarm`"
             )?;
         }
         Ok(())

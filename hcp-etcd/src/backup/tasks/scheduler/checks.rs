@@ -97,7 +97,9 @@ impl ChangeChecks {
         }
         self.incomplete = if unread.is_some() { self.incomplete.saturating_add(1) } else { 0 };
         if let Some(what) = unread.filter(|_| self.incomplete == PERIODS) {
-            warn!(target: "hcp_etcd::unchecked", cluster = newest.cluster, "{} does not tell whether {what}", member.name);
+            warn!(target: "hcp_etcd::unchecked", cluster = newest.cluster, "a change that calls \
+                for an extra backup may go unnoticed until the next scheduled backup, because {} \
+                does not tell whether {what}", member.name);
         }
         Some(state)
     }

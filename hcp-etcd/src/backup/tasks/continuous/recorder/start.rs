@@ -113,7 +113,8 @@ impl Recorder {
             }
             Err(error @ BackupError::Store { .. }) => Err(error),
             Err(error) => {
-                warn!(%error, "the continuous backup cannot continue this series of recorded changes");
+                warn!(%error, "the continuous backup cannot continue this series of recorded \
+                    changes, and will start a new series by itself");
                 Ok(None)
             }
         }
@@ -180,7 +181,8 @@ impl Recorder {
         info!(
             hosted_cluster = self.label,
             is_taken = taken.is_ok(),
-            "the continuous backup needs a new snapshot backup before it can start a new series of recorded changes"
+            "the continuous backup has tried to take the snapshot backup that it needs to start \
+             a new series of recorded changes; is_taken says whether the attempt succeeded"
         );
         let base = taken?;
         self.store_step(&base, earlier).await?;
