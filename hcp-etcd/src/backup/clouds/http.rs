@@ -196,7 +196,8 @@ fn trusting(bundle: Option<&str>) -> Result<ClientConfig, String> {
             usable(found.certs).map_err(|_| {
                 let cause = found.errors.first().map(|error| format!(" ({error})"));
                 format!(
-                    "the system trusts no CA{}; install CA certificates",
+                    "the operating system's trust store has no usable CA certificate{}; install \
+                     CA certificates",
                     cause.unwrap_or_default()
                 )
             })?

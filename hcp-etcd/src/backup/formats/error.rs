@@ -59,7 +59,8 @@ pub enum BackupError {
     Snapshot(#[from] ApiError),
     /// An object differs from what was written.
     #[error(
-        "{object} {problem}; if backup data are affected, use another backup, or take a new one"
+        "{object} {problem}; if storing a backup failed with this error, try again; if using or \
+         verifying a backup failed with it, use another backup, or take a new one"
     )]
     Damaged {
         /// The object.
@@ -77,7 +78,9 @@ pub enum BackupError {
     },
     /// There is already a backup for the same time.
     #[error(
-        "{object} already exists in the backup store; list the backups to check that existing backup"
+        "{object} already exists in the backup store, so this cluster has a backup with the same \
+         time, and the new one was not stored; list the backups to see whether the existing one \
+         is the backup that you want"
     )]
     AlreadyTaken {
         /// The manifest of the other backup.

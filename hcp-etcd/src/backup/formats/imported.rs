@@ -85,13 +85,14 @@ pub enum ImportProblem {
     BrokenArchive(Archive, io::Error),
     /// A zip or tar file has this number of files, and not exactly one database among them.
     #[error(
-        "it has {0} files, of which either none or several look like an etcd database; unpack the \
-         snapshot or database that you want, and import that file"
+        "it has {0} files, but an archive must have exactly one that looks like an etcd database; \
+         unpack the snapshot or database that you want, and import that file"
     )]
     NoSingleDatabase(usize),
     /// The content has more than this number of bytes, which is [`ImportOptions::size_limit`].
     #[error(
-        "its content is larger than the limit of {0} bytes; if that is right, raise the size limit"
+        "its content is larger than the limit of {0} bytes; if you expect the database to be that \
+         large, raise the size limit"
     )]
     TooLarge(u64),
     /// The content does not begin as a database does.

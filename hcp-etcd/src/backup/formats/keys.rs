@@ -44,7 +44,8 @@ impl Recipients {
 
     fn parse(text: &str) -> Result<Self, String> {
         let keys =
-            parse_lines(text, "public key of age (age1…); `age-keygen -y` prints one", |line| {
+            parse_lines(text, "public key in age format (age1…); `age-keygen -y` prints the \
+                public key for a private key file", |line| {
                 #[expect(deprecated, reason = "`age-keygen` makes such keys by default")]
                 let classic = line.parse::<x25519::Recipient>().map(PublicKey::new);
                 classic.ok().or_else(|| line.parse::<pq::Recipient>().map(PublicKey::new).ok())
@@ -81,7 +82,8 @@ impl Identities {
     }
 
     fn parse(text: &str) -> Result<Self, String> {
-        let expected = "private key of age (AGE-SECRET-KEY-…); use a file of `age-keygen` without a passphrase";
+        let expected = "private key in age format (AGE-SECRET-KEY-…); use the key file as \
+            `age-keygen` wrote it, not encrypted with a passphrase";
         let pairs = parse_lines(text, expected, |line| -> Option<(PublicKey, Identity)> {
             if let Ok(key) = line.parse::<x25519::Identity>() {
                 return Some((PublicKey::new(key.to_public()), Box::new(key)));

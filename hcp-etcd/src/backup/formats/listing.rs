@@ -125,13 +125,15 @@ impl fmt::Display for Flawed {
             Flaw::SnapshotLost => f.write_str("names a snapshot that is missing or truncated"),
             Flaw::AttachmentLost => f.write_str("has lost its attachment, so it holds only etcd data, and no other saved objects"),
             Flaw::ManifestLost => f.write_str(
-                "is missing beside its snapshot; it was deleted, or the process that wrote the backup was killed",
+                "is missing beside its snapshot; this manifest file was deleted, or the process \
+                 that wrote the backup was killed; the snapshot may be intact",
             ),
             Flaw::Unsigned => f.write_str(Flaw::UNSIGNED),
             Flaw::WrongSignature => f.write_str(Flaw::WRONG_SIGNATURE),
             Flaw::FromFuture => {
                 let time = whole_seconds(self.time.unwrap_or_default());
-                write!(f, "is from the future ({time}), so a clock was or is wrong")
+                write!(f, "is from the future ({time}); either the time given to that backup was \
+                    wrong, or the clock of this machine is behind")
             }
         }
     }

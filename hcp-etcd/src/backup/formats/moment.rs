@@ -121,15 +121,19 @@ impl fmt::Display for Unusable {
         let (path, problem) = match self {
             Self::UnknownName(path) => (
                 path,
-                "does not have a valid file name for recorded changes; rename it back, or delete it",
+                "does not have a valid file name for recorded changes, and is ignored; if it was \
+                 renamed, give it its original name again, or else delete it",
             ),
             Self::TwoClusters(path) => (
                 path,
-                "was recorded at the same time as another cluster; move the wrong cluster's folder out of the store",
+                "was recorded at the same time as another cluster with the same name in the \
+                 store; find out which folder of recorded changes is from the wrong cluster, and \
+                 move that folder out of the store",
             ),
             Self::Unreadable(path) => (
                 path,
-                "cannot be read, so the order of the recorded time ranges is unknown; name a revision instead of a time",
+                "cannot be read, so the order of the recorded time ranges is unknown; for \
+                 point-in-time recovery, name a revision instead of a time",
             ),
             Self::NoBackup(path) => (
                 path,
@@ -174,8 +178,9 @@ impl Folded {
         let damaged = self.damaged_bases.iter().map(|id| unused(id, "is DAMAGED"));
         let foreign = self.foreign_bases.iter().map(|id| unused(id, "has ANOTHER HISTORY"));
         let seams = self.unproved_seams.iter().flatten().map(ToString::to_string);
-        let old = "an older version of this program has built this point-in-time backup \
-            without checking its history; build that backup again";
+        let old = "an older version of this program has built this point-in-time backup without \
+            checking that all its data come from the same etcd history; build the point-in-time \
+            backup again with this version";
         let old = self.unproved_seams.is_none().then(|| old.to_owned());
         damaged.chain(foreign).chain(seams).chain(old).collect()
     }

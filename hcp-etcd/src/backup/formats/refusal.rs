@@ -72,8 +72,9 @@ pub enum RestoreRefusal {
         run: String,
     },
     /// The data directory has no data of etcd, but a directory just above or below has.
-    #[error("{} has no data of etcd, but {} has; name the directory that etcd uses, or, if etcd no \
-        longer uses the second directory, give its subdirectory `member` another name", data_dir.display(), found.display())]
+    #[error("{} has no data of etcd, but {} has; if etcd uses the second directory, give that one \
+        as the data directory; if its data are left over and unused, rename its subdirectory \
+        `member`, and try again", data_dir.display(), found.display())]
     #[non_exhaustive]
     OtherDirectory {
         /// The given directory.
@@ -111,7 +112,9 @@ pub enum RestoreRefusal {
         began: Timestamp,
     },
     /// The id of a run does not fit the data or the members on this host.
-    #[error("this host has other data or members than the host that printed the restore run id {}, so they would not form a cluster; give all hosts the same files and arguments", run.escape_debug())]
+    #[error("the restore on this host would use other data or members than on the host that \
+        printed the restore run id {}, so the restored members would not form a cluster; check \
+        the run id, and restore the same backup with the same member list on all hosts", run.escape_debug())]
     #[non_exhaustive]
     OtherRun {
         /// The id.

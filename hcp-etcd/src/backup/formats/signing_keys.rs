@@ -32,7 +32,8 @@ impl SigningKey {
     }
 
     fn parse(text: &str) -> Result<Self, String> {
-        let expected = "private key of minisign without a password; `minisign -G -W` makes one";
+        let expected = "private key in minisign format without a password; `minisign -G -W` \
+            creates a new key pair without a password";
         let mut keys = parse_lines(text, expected, |line| {
             let file = SecretKeyBox::from_string(&format!("untrusted comment:\n{line}")).ok()?;
             let private = file.into_unencrypted_secret_key().ok()?;
@@ -42,7 +43,8 @@ impl SigningKey {
             key.sign(b"").is_ok().then_some(key)
         })?;
         let only = keys.pop().filter(|_| keys.is_empty());
-        only.ok_or_else(|| "there are several private keys; keep one".to_owned())
+        only.ok_or_else(|| "there are several private keys; keep only the one that \
+            should sign the backups".to_owned())
     }
 
     pub(in crate::backup) fn sign(&self, content: &[u8]) -> Result<Vec<u8>, BackupError> {
@@ -62,7 +64,8 @@ impl TrustedKeys {
     }
 
     fn parse(text: &str) -> Result<Self, String> {
-        let expected = "public key of minisign (RW…); `minisign -R` writes one";
+        let expected = "public key in minisign format (RW…); `minisign -R` recreates the public \
+            key file from the private key";
         Ok(Self(parse_lines(text, expected, |line| PublicKey::from_base64(line).ok())?.into()))
     }
 

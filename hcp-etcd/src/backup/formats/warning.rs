@@ -216,16 +216,16 @@ impl fmt::Display for DataWarning {
             ),
             Self::AddressElsewhere { peer_url, own_member: Some(member) } => write!(
                 f,
-                "this is the host of {}, and it lacks the address of {peer_url}, the peer URL of \
-                 the member to restore; so the member to restore does not count as restored; run \
-                 this command on the host that has that address",
+                "this is the host of {}, but the member to restore has the peer URL {peer_url}, \
+                 which points to another host; a restore here does not count as a restore of that \
+                 member; run this command on the host that the peer URL points to",
                 member.escape_debug()
             ),
             Self::AddressElsewhere { peer_url, .. } => write!(
                 f,
-                "this host lacks the address of {peer_url}, the peer URL of the member to restore, \
-                 so the members may never find each other; if the addresses are new, list all \
-                 members with their new peer URLs"
+                "the member to restore has the peer URL {peer_url}, which does not point to an \
+                 address of this host, so the members may never find each other; if the addresses \
+                 are new, list all members with their new peer URLs"
             ),
             Self::PeerUrlsDropped { peer_urls } => write!(
                 f,

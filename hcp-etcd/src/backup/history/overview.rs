@@ -108,7 +108,7 @@ impl fmt::Display for Branches {
             match (cause, source) {
                 (None, _) => {}
                 (Some(Cause::Loss), _) => {
-                    write!(f, ", after a loss of the data of branch {index}")?;
+                    write!(f, ", begun after etcd lost the data of branch {index}")?;
                 }
                 (Some(Cause::Restore), Some(source)) => write!(f, ", restored from {source}")?,
                 (Some(Cause::Restore), None) => f.write_str(", after a restore")?,

@@ -62,7 +62,8 @@ impl BackupStore {
         };
         if !is_name(&config.account) || !is_name(&config.container) {
             return Err(BackupError::Config(
-                "the Azure storage account or the container is malformed; write only its name"
+                "the Azure storage account or the container is malformed; write only their names, \
+                 without a URL or a domain such as .blob.core.windows.net"
                     .to_owned(),
             ));
         }

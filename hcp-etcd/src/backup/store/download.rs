@@ -105,7 +105,8 @@ impl<'a> Download<'a> {
                     if !outage.pause().await {
                         return Err(error);
                     }
-                    warn!(%error, offset = self.tally.size, "the download from the backup store was interrupted, and is resumed");
+                    warn!(%error, offset = self.tally.size, "the download from the backup store \
+                        was interrupted; retrying automatically from where it stopped");
                 }
                 piece => break piece?,
             }
@@ -115,7 +116,8 @@ impl<'a> Download<'a> {
         };
         self.tally.add(&piece);
         if self.tally.size > *size {
-            return Err(damaged(self.file, format!("has more than its {size} bytes")));
+            return Err(damaged(self.file, format!("has more than its original {size} bytes, the \
+                size recorded when it was written")));
         }
         Ok(Some(piece))
     }

@@ -80,7 +80,8 @@ impl BackupStore {
         }
         let read = self.record(path, files).await;
         read.inspect_err(
-            |error| warn!(%error, "the file in the backup store that records a `backup accept` (which data is the production data) is unusable"),
+            |error| warn!(%error, "the file in the backup store that records which data you \
+                declared as production data with `backup accept` is unusable"),
         )
     }
 

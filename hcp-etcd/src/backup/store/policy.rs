@@ -38,7 +38,9 @@ impl BackupStore {
                 Err(error) if error.is_retryable() => Err(error),
                 // The credentials may be limited to the folder of one cluster.
                 Err(error) => {
-                    warn!(target: "hcp_etcd::unchecked", %error, "not checked if the store requires encryption, because the marker file in the backup store cannot be read");
+                    warn!(target: "hcp_etcd::unchecked", %error, "cannot check whether the store \
+                        requires encryption, because its marker file cannot be read; continuing \
+                        without encryption");
                     Ok(())
                 }
             },

@@ -280,7 +280,9 @@ impl BackupStore {
                 Ok(()) => replaced.extend(old),
                 Err(error) if age == 0 => return Err(error),
                 Err(error) => {
-                    warn!(%error, "the retention keeps expired backups from before a data loss or a restore, because the newest backup from that time could not be verified");
+                    warn!(%error, "expired backups from before a break in etcd's history, such as \
+                        a data loss, a mass deletion or a restore, are not deleted, because the \
+                        last backup before that break could not be verified");
                 }
             }
         }

@@ -35,7 +35,8 @@ impl BackupStore {
                 match self.merge(chain.id.directory(cluster), &chain, &group).await {
                     Err(error @ BackupError::Store { .. }) => return Err(error),
                     Err(error) => {
-                        warn!(%error, "could not merge these segments (files of recorded changes)");
+                        warn!(%error, "could not merge a group of segments (files of recorded \
+                            changes) into one file; continuing with the other groups");
                     }
                     Ok(()) => {}
                 }

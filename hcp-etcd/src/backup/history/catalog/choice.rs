@@ -145,17 +145,20 @@ impl BackupCatalog {
         };
         if let Some(span) = self.recorded_ranges().into_iter().map(|it| it.span).find(is_earlier) {
             let problem = format!(
-                "{moment} is not recorded; the last recovery window before that moment was {span}"
+                "the requested restore point {moment} is not recorded; the last usable range of \
+                 the continuous backup before that point was {span}"
             );
             return not_recorded(problem, Some(span.last_revision));
         }
         let Some(nearest) = self.nearest_backup(moment) else {
             let problem =
-                format!("{moment} is not recorded; the store has no backup under this name");
+                format!("the requested restore point {moment} is not recorded; the store has no \
+                    backup under this cluster name");
             return not_recorded(problem, None);
         };
         let problem = format!(
-            "{moment} is not recorded; the nearest backup is {}, with revision {} from {:.0}",
+            "the requested restore point {moment} is not recorded; the nearest backup is {}, with \
+             revision {} from {:.0}",
             nearest.id().escape_debug(),
             nearest.revision,
             nearest.time
