@@ -28,7 +28,7 @@ crate::rules! {
             at_least: i64,
         } = "pause-stale-read",
             "generation {generation} was read after generation {at_least} was written, so the API server's answer is stale",
-            "read again";
+            "check the pause again, to get a current answer";
         /// `pausedUntil` does not pause the object.
         NotPaused {
             /// The value, in quotes, or `unset`.
@@ -40,7 +40,7 @@ crate::rules! {
             found: String,
         } = "pause-meaningless",
             "HyperShift does not understand pausedUntil {found:?}, and does not pause",
-            "pause the object";
+            "set pausedUntil to \"true\", or to a future RFC 3339 time with a time zone";
         /// The pause is too short.
         EndsTooSoon {
             /// The end of the pause.
@@ -50,7 +50,8 @@ crate::rules! {
             /// The required time.
             needed: SignedDuration,
         } = "pause-ends-too-soon",
-            "the pause ends at {end}, in {left:#}; you need {needed:#}", "pause for longer";
+            "the pause ends at {end}, in {left:#}, but it must last for another {needed:#}",
+            "pause for longer";
         /// The operator has not copied `pausedUntil` to the control plane yet.
         NotCopied {
             /// The value of the hosted cluster, in quotes, or `unset`.
@@ -73,20 +74,23 @@ crate::rules! {
             /// An instruction for the user.
             remedy: String,
         } = "pause-not-observed",
-            "ReconciliationActive belongs to generation {observed}, the object has generation {generation}",
+            "the operator has not confirmed the latest spec: the condition ReconciliationActive \
+             is for generation {observed}, but the object has generation {generation}",
             "{remedy}";
         /// The controller reports that it continues.
         StillActive {
             /// The status and the reason.
             says: String,
         } = "pause-still-active",
-            "ReconciliationActive is {says}",
-            "wait; if nothing changes, read the log of the operator";
+            "the operator does not report the object as paused: ReconciliationActive is {says}",
+            "wait; if nothing changes, read the log of the HyperShift operator, or of \
+             control-plane-operator for a HostedControlPlane";
         /// The `Cluster` of Cluster API is not paused, so machines are still created and deleted.
         ClusterActive = "pause-cluster-active",
             "the Cluster of Cluster API is not paused",
             "wait; a HyperShift operator before 4.18 never pauses the Cluster, so if yours is \
-             that old, specify its version";
+             that old, make sure that its version can be read from the ConfigMap \
+             hypershift/supported-versions";
         /// Cluster API still manages the machines of a node pool.
         MachinesActive {
             /// The node pool.

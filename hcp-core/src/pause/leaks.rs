@@ -33,7 +33,7 @@ crate::rules! {
             since: Timestamp,
         } = "pause-owner-gone",
             "{owner} paused the object at {since} and does not run any more",
-            "unpause the object as {owner}";
+            "unpause the object, giving {owner} as the owner of the pause";
         /// The pause is too old.
         TooOld {
             /// The owner.
@@ -44,7 +44,8 @@ crate::rules! {
             max_age: SignedDuration,
         } = "pause-too-old",
             "{owner} paused the object {age:#} ago, longer than {max_age:#}",
-            "ask {owner}; if the owner is gone, unpause the object as {owner}";
+            "ask {owner} whether the pause is still needed; if the owner is gone, unpause the \
+             object, giving {owner} as the owner of the pause";
         /// The pause ends soon.
         EndsSoon {
             /// The end of the pause.
@@ -60,7 +61,7 @@ crate::rules! {
         } = "pause-ended",
             "the pause of {owner} has ended, but the annotation {MARKER_ANNOTATION} that records \
              it is still there",
-            "unpause the object as {owner}";
+            "unpause the object, giving {owner} as the owner of the pause";
         /// Somebody changed `pausedUntil` during the pause.
         Changed {
             /// The owner.
@@ -69,8 +70,8 @@ crate::rules! {
             found: String,
         } = "pause-changed",
             "{owner} paused the object, but pausedUntil is {found} now",
-            "find out who changed pausedUntil; unpausing the object as {owner} only removes the \
-             annotation {MARKER_ANNOTATION}";
+            "find out who changed pausedUntil; if you unpause the object, giving {owner} as the \
+             owner of the pause, only the annotation {MARKER_ANNOTATION} is removed";
         /// `HyperShift` does not understand `pausedUntil`, and does not pause.
         Invalid {
             /// The value.

@@ -158,7 +158,9 @@ impl Observed {
             None if self.hosted_cluster.object.deleting => {
                 format!(
                     "{object} is still paused, and the operator might not unpause it while the \
-                     HostedCluster is being deleted; unpause it yourself"
+                     HostedCluster is being deleted; unpause it yourself: remove its \
+                     spec.pausedUntil, spec.paused or annotation {CAPI_PAUSED}, or scale it up if \
+                     it is a Deployment"
                 )
             }
             None => format!("{object} is still paused; check that the HyperShift operator runs"),

@@ -63,7 +63,8 @@ pub enum UnpausePlan {
 pub enum PauseRefusal {
     /// Another owner has paused the object.
     #[error(
-        "{owner} has paused {object} since {since}; wait, or unpause it as {owner} if the owner is gone"
+        "{owner} has paused {object} since {since}; wait until that pause ends; if the owner is \
+         gone, unpause the object, giving {owner} as the owner of the pause"
     )]
     HeldByOther {
         /// The object.

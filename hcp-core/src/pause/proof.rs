@@ -156,7 +156,7 @@ impl PauseProof {
 
 impl fmt::Display for NotProven {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "the pause is not proven; {} missing", self.gaps.len())?;
+        write!(f, "the pause is not proven: {} of its checks did not pass", self.gaps.len())?;
         self.gaps.iter().try_for_each(|gap| write!(f, "\n  {gap}"))
     }
 }
@@ -442,8 +442,14 @@ fn condition(observed: &ObservedObject) -> Result<String, PauseGap> {
 /// Returns the remedy if a controller has not acted yet. It may stop at a condition.
 fn remedy(stop: Option<&Condition>) -> String {
     stop.map_or_else(
-        || "wait; if nothing changes, read the log of the operator".to_owned(),
-        |stop| format!("solve the problem at which the controller stops: {stop}"),
+        || {
+            "wait; if nothing changes, read the log of the HyperShift operator, or of \
+             control-plane-operator for a HostedControlPlane"
+                .to_owned()
+        },
+        |stop| {
+            format!("the pause waits until you fix the error at which the controller stops: {stop}")
+        },
     )
 }
 
