@@ -41,19 +41,21 @@ crate::rules! {
         } = "unusable-object", "the object cannot be used: {cause}", "{remedy}";
         /// The supported versions of the operator were not given.
         OperatorUnknown = "operator-unknown",
-            "the versions that the operator supports are not known",
-            "the input needs a valid ConfigMap supported-versions of the namespace hypershift";
+            "the OpenShift versions that the HyperShift operator supports are not known",
+            "make sure that the ConfigMap hypershift/supported-versions is valid and that you may \
+             read it; if you check saved objects, add it to them";
         /// No node pool was given.
         NoNodePools = "no-node-pools",
             "the input has no node pool of this cluster",
-            "add its NodePools to the input; if there are none, accept this rule";
+            "add its NodePools to the input; if there are none, accept the rule no-node-pools, \
+             which turns this refusal into a warning";
         /// The object is being deleted.
         BeingDeleted = "being-deleted", "the object is being deleted", "wait until the deletion has finished";
         /// No version is completely rolled out yet.
         NotInstalled = "not-installed",
             "no version is completely installed yet",
-            "wait until the installation is finished; accept this rule if the installation needs \
-             another release to finish";
+            "wait until the installation is finished; if it needs another release to finish, \
+             accept the rule not-installed, which turns this refusal into a warning";
 
         /// The object is paused.
         Paused {
@@ -82,15 +84,17 @@ crate::rules! {
             condition: String,
             /// An instruction for the user.
             remedy: &'static str,
-        } = "servers-at-risk", "{condition}", "{remedy}; accept this rule if the condition is wrong";
+        } = "servers-at-risk", "{condition}",
+            "{remedy}; if the condition is wrong, accept the rule servers-at-risk, which turns \
+             this refusal into a warning";
         /// The operator may have failed for a long time to apply the spec, so it may not apply the next one either.
         ReconciliationFails {
             /// The condition.
             condition: String,
         } = "reconciliation-fails", "{condition}",
-            "check again, and if the condition stays, fix the problem that it reports; accept \
-             this rule if the condition is out of date, for example because the Job etcd-recovery \
-             is gone";
+            "check again, and if the condition stays, fix the problem that it reports; if the \
+             condition is out of date, for example because the Job etcd-recovery is gone, \
+             accept the rule reconciliation-fails, which turns this refusal into a warning";
         /// The operator refuses the present spec, so it would refuse the next one too.
         SpecRefused {
             /// The condition.
@@ -103,7 +107,8 @@ crate::rules! {
             condition: String,
         } = "release-refused",
             "the operator refuses the release in the spec: {condition}",
-            "continue with a release that is allowed; if the message is about the registry or the pull secret, correct that first";
+            "upgrade to a release that the operator accepts, which replaces the refused one; if \
+             the condition reports a problem with the registry or the pull secret, fix that first";
         /// The spec asks for a release that the rules forbid. The operator may roll it out at any time.
         SpecNotAllowed {
             /// The running version.
@@ -129,7 +134,8 @@ crate::rules! {
             release: String,
         } = "may-have-begun",
             "the control plane may already run {release}, and must not be downgraded from that release",
-            "read spec.releaseImage of the HostedControlPlane; if that is not newer than the target, accept this rule";
+            "read spec.releaseImage of the HostedControlPlane; if that is not newer than the \
+             target, accept the rule may-have-begun, which turns this refusal into a warning";
         /// The last rollout is not finished.
         RolloutUnfinished {
             /// The state of the rollout.
@@ -154,8 +160,8 @@ crate::rules! {
             state: String,
         } = "pool-failed",
             "the last rollout needs attention: {state}",
-            "find and fix what is wrong with the rollout of this pool; other pools do not get the \
-             same release unless you accept this rule";
+            "find and fix what is wrong with the rollout of this pool; until then, other pools \
+             are not upgraded to the same release, unless you accept the rule pool-failed";
         /// The object does not prove that the last rollout is finished.
         RolloutUnproven {
             /// The checks that did not pass.
@@ -168,7 +174,8 @@ crate::rules! {
         /// The operators inside the cluster wait for nodes.
         NoNodes = "no-nodes",
             "the cluster has no nodes: its control plane works, but the operators inside the cluster cannot finish an upgrade",
-            "to finish an upgrade, add nodes with the earlier release; upgrade their pools afterwards";
+            "to finish an upgrade, add nodes with the release that the cluster ran before that \
+             upgrade; upgrade their pools afterwards";
 
         /// The image already runs, but with another version.
         WrongImage {
@@ -276,7 +283,8 @@ crate::rules! {
             /// The status of `ClusterVersionUpgradeable`.
             status: ConditionStatus,
         } = "forced-upgrade",
-            "the annotation forces the upgrade although ClusterVersionUpgradeable is {status}",
+            "the annotation hypershift.openshift.io/force-upgrade-to forces the upgrade although \
+             ClusterVersionUpgradeable is {status}",
             "take a backup first, and remove the annotation afterwards";
         /// The feature set rules out new minor versions.
         FeatureSet {
@@ -311,7 +319,8 @@ crate::rules! {
             message: String,
         } = "known-risk",
             "the update service does not recommend the update to {version}: {message}",
-            "read the message, and decide whether the risk concerns you";
+            "find out whether the risk applies to this cluster; choose another target, or, if \
+             the risk is tolerable, accept it by its name, or the rule known-risk if it has no name";
         /// The update service offers other releases of this minor version. It may have withdrawn this one.
         NotOffered {
             /// The version.
@@ -364,8 +373,10 @@ crate::rules! {
         /// On the platforms `None` and `IBMCloud`, `HyperShift` reports the version in the spec, and never looks at the nodes.
         /// The nodes of Karpenter belong to no pool, and can be pinned to an old release.
         NodesUnknown = "nodes-unknown",
-            "HyperShift may not upgrade these nodes, and does not report their real version",
-            "run oc get nodes in the hosted cluster, and first upgrade the nodes that are too old";
+            "the nodes might not be upgraded by HyperShift, which does not report their real \
+             version either",
+            "run oc get nodes in the hosted cluster, and first upgrade the nodes whose kubelet \
+             would be too old for the target under Kubernetes' version skew policy";
         /// The version of the nodes is not known.
         PoolVersionUnknown {
             /// `status.version`.
@@ -419,19 +430,27 @@ crate::rules! {
             /// The version.
             version: ReleaseVersion,
         } = "release-unchecked",
-            "the existence and the risks of {version} were not checked", "give an update graph";
+            "the existence and the risks of {version} were not checked",
+            "run again with OpenShift's update graph, which lists the releases and their known \
+             risks: specify the URL of an update service, such as \
+             https://api.openshift.com/api/upgrades_info/v1/graph, or a file with the JSON that \
+             the service returns for the target's channel and the cluster's architecture";
         /// No update graph is for the architecture of the cluster.
         NoGraph {
             /// The architecture of the cluster's release.
             architecture: String,
         } = "no-graph",
-            "no update graph is for the architecture {architecture}", "add the graph for {architecture}";
+            "none of the update graphs is for the architecture {architecture}, which the cluster \
+             uses",
+            "download the graph from the update service with arch={architecture}, and specify it \
+             as the graph for {architecture}";
         /// The update graph lacks the target, or the running release.
         NotInGraph {
             /// The version.
             version: ReleaseVersion,
         } = "not-in-graph",
-            "the update graph has no release {version}", "check the version, or add a channel that has it";
+            "the update graph has no release {version}",
+            "check the version, or also use the update graph of a channel that has this release";
         /// The update graph has another digest for the target, or for the running release.
         GraphDiffers {
             /// The version.
@@ -449,7 +468,8 @@ crate::rules! {
             to: ReleaseVersion,
         } = "no-path",
             "the update graph has no path from {from} to {to}",
-            "choose a newer target, or add the channels of the minor versions between them";
+            "choose a newer target, or also use the update graphs of the channels of all minor \
+             versions from {from} to {to}";
         /// The best path to the target has several updates.
         NotDirect {
             /// The target.
@@ -502,7 +522,8 @@ crate::rules! {
             nodes: String,
         } = "machines-held",
             "a restore has left the Machines of these Nodes paused, so the upgrade of their pools could not finish: {nodes}",
-            "restart their kubelets, and run `hcpctl remedy release-machines <CLUSTER>`";
+            "restart the kubelets of these Nodes, so that they register again; then unpause the \
+             Machines with `hcpctl remedy release-machines <CLUSTER>`";
         /// The cluster has the record of an unfinished upgrade. With the same target, this is a notice.
         OtherUpgrade {
             /// The target of the other upgrade.

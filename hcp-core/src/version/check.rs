@@ -54,8 +54,9 @@ crate::rules! {
             cause: &'static str,
         } = "skew-version-unknown",
             "the skew was not checked, because {cause}",
-            "give a version such as 4.17.3 or v1.30.2; `oc adm release info IMAGE` prints that of \
-             a release image";
+            "if you specified the version yourself, give one such as 4.17.3 or v1.30.2; otherwise \
+             check this component's version by hand; `oc adm release info IMAGE` prints the \
+             version of a release image";
         /// A version of `OpenShift` cannot be compared with one of Kubernetes.
         KubernetesUnknown {
             /// The minor version of `OpenShift`.
@@ -88,9 +89,9 @@ crate::rules! {
             /// The next minor version of the oldest API server.
             next: String,
         } = "skew-target-out-of-reach",
-            "the API servers cannot get {target} next, because they may neither skip a minor version nor be \
-             downgraded",
-            "bring all API servers to {next} first, or choose that version";
+            "the API servers cannot go directly to {target}, because they may neither skip a \
+             minor version nor be downgraded",
+            "bring all API servers to {next} first, or choose {next} as the target";
         /// kube-proxy and the kubelet of one node are further apart than Kubernetes allows.
         ProxyApart {
             /// The version of kube-proxy.
@@ -107,7 +108,8 @@ crate::rules! {
         } = "skew-kube-proxy-unknown",
             "kube-proxy was not checked on {count} of the nodes, because its version is unknown: \
              no kube-proxy pod of these nodes was read from kube-system, and no version was given",
-            "if the cluster runs kube-proxy in pods, add those pods, or the permission to list them";
+            "if the cluster runs kube-proxy in pods, get the permission to list the pods of \
+             kube-system, or add those pods to the saved objects that you check";
         /// The input has no API server or no node, so nothing was compared.
         ComponentMissing {
             /// The missing component.

@@ -104,7 +104,8 @@ impl Judge<'_> {
             None => UpgradeRule::PoolReleaseUnknown { image: image.clone() },
             Some(wanted) if wanted.minor() == minor && (is_early || wanted != *to.version()) => {
                 let cause = format!(
-                    "upgrading the control plane to {} would start the rollout of this pool",
+                    "the operator refuses that release for this pool now, but would start to roll \
+                     it out as soon as the control plane is upgraded to {}",
                     to.version()
                 );
                 UpgradeRule::SpecNotAllowed { running, wanted, cause }
