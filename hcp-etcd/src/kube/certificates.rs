@@ -149,8 +149,8 @@ impl Files {
         self.content.get(key).map(Vec::as_slice).ok_or_else(|| KubeError::Unsuitable {
             object: self.object.clone(),
             problem: format!(
-                "lacks the key {key}, and has only [{}]; name the key that holds the {what}, or \
-                 name another object",
+                "lacks the key {key}, and has only [{}]; specify which of these keys holds the \
+                 {what}, or specify another object that holds the {what}",
                 self.content.keys().cloned().collect::<Vec<_>>().join(", ")
             ),
         })
@@ -190,8 +190,9 @@ mod tests {
     fn a_missing_key_is_reported_with_the_existing_ones() {
         assert_eq!(
             pick("ca.crt cert.pem", ["", "", ""]).unwrap_err().to_string(),
-            "Secret a lacks the key tls.crt, and has only [ca.crt, cert.pem]; name the key that \
-             holds the client certificate, or name another object"
+            "Secret a lacks the key tls.crt, and has only [ca.crt, cert.pem]; specify which of \
+             these keys holds the client certificate, or specify another object that holds the \
+             client certificate"
         );
     }
 }

@@ -69,7 +69,7 @@ pub struct HostedEtcd {
 #[derive(Debug, thiserror::Error)]
 pub enum KubeError {
     /// The Kubernetes API refused a call, or did not answer.
-    #[error("{what}; {}", remedy(source))]
+    #[error("cannot {what}; {}", remedy(source))]
     Api {
         /// The object that was asked for.
         what: String,
@@ -96,7 +96,8 @@ pub enum KubeError {
     },
     /// The certificates cannot be used.
     #[error(
-        "the certificates in Secret {namespace}/etcd-client-tls and ConfigMap {namespace}/etcd-ca"
+        "the certificates in Secret {namespace}/etcd-client-tls and ConfigMap {namespace}/etcd-ca \
+         cannot be used"
     )]
     Tls {
         /// The namespace.
@@ -118,8 +119,8 @@ pub enum KubeError {
     },
     /// `HyperShift` has made a new CA, usually because somebody has deleted the old one, but has kept the old certificates.
     #[error(
-        "Secret {namespace}/etcd-signer was replaced: ConfigMap etcd-ca no longer signs the certificates of etcd, so a \
-         member that restarts cannot join; run `hcpctl remedy renew-etcd-certificates <CLUSTER>`"
+        "Secret {namespace}/etcd-signer was replaced: etcd's certificates are not signed by the \
+         CA that is now in ConfigMap etcd-ca, so a member that restarts cannot join; run `hcpctl remedy renew-etcd-certificates <CLUSTER>`"
     )]
     #[non_exhaustive]
     SignerReplaced {
@@ -194,7 +195,10 @@ impl HostedEtcd {
         let mut planes = set.owner_references().iter().filter(|it| it.kind == "HostedControlPlane");
         if let Some(other) = planes.find(|plane| plane.name != name) {
             let problem = format!(
-                "belongs to the hosted cluster {}, not to {name}; give each cluster a unique NAMESPACE-NAME, which is the name of its control-plane namespace",
+                "belongs to the hosted cluster {}, not to {name}; HyperShift names the \
+                 control-plane namespace NAMESPACE-NAME, which is the same for both clusters; \
+                 check the namespace and name that you gave, and if both clusters exist, create \
+                 one of them again under another name",
                 other.name.escape_debug()
             );
             return Err(KubeError::Unsuitable {
@@ -207,7 +211,8 @@ impl HostedEtcd {
 
     async fn set_in(client: &KubeClient, namespace: &str) -> Result<StatefulSet, KubeError> {
         let sets: Api<StatefulSet> = Api::namespaced(client.clone(), namespace);
-        answer(format!("get StatefulSet {namespace}/etcd (the namespace must be a control-plane namespace, such as clusters-prod)"), sets.get(ETCD)).await
+        answer(format!("get StatefulSet {namespace}/etcd, which is expected in a hosted cluster's \
+            control-plane namespace, such as clusters-prod"), sets.get(ETCD)).await
     }
 
     async fn of_set(client: &KubeClient, set: &StatefulSet) -> Result<Self, KubeError> {
@@ -447,7 +452,7 @@ pub(super) async fn answer<T>(
 fn remedy(error: &kube::Error) -> &'static str {
     match error {
         kube::Error::Api(status) if status.code == 404 => {
-            "check the name of the cluster, and that it is installed"
+            "check the names that you gave, and that the cluster is completely installed"
         }
         _ => "check the connection and the permissions",
     }

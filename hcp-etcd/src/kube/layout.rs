@@ -43,7 +43,8 @@ impl<'a> Layout<'a> {
         });
         let found = pod.containers.iter().find(|container| container.name == name);
         let container = found
-            .ok_or_else(|| format!("has no container {name}; name the container that runs etcd"))?;
+            .ok_or_else(|| format!("has no container {name}; specify which of its containers runs \
+                etcd"))?;
         Ok(Self { set, spec, pod, container, sources: Arc::default() })
     }
 

@@ -132,7 +132,7 @@ impl PodMembers {
             {
                 let problem = format!(
                     "the StatefulSet would not create the member's pod again until the pod {other} is \
-                     ready; repair {other} first"
+                     ready; if {other} does not become ready by itself, repair {other} first"
                 );
                 return Err(ControlError::stale(action, member.clone(), problem));
             }
@@ -318,7 +318,8 @@ impl MemberControl for PodMembers {
         let claim = claims.get_opt(&name).await.map_err(failed)?;
         if let Some(claim) = &claim {
             if proof.data_id() != claim.metadata.uid.as_deref() {
-                let problem = "the member's volume claim has been replaced meanwhile; check the status, and try again";
+                let problem = "the member's volume claim has been replaced since the member was \
+                    checked, so the member must be checked again before its data are replaced";
                 return Err(ControlError::stale(action, member.clone(), problem));
             }
             self.retain(claim, proof).await?;

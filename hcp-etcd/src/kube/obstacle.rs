@@ -70,8 +70,10 @@ impl fmt::Display for RepairObstacle {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::StartsNewCluster => f.write_str(
-                "a pod without data would begin a new cluster; set --initial-cluster-state=existing, \
-                 which members with data ignore",
+                "a pod without data would begin a new cluster; set \
+                 --initial-cluster-state=existing in the pod template; members that have data \
+                 ignore this flag; set updateStrategy to OnDelete first, so that the change does \
+                 not restart healthy members",
             ),
             Self::Script => write!(f,
                 "a script or the container image decides how a pod without data starts; replace \
@@ -96,7 +98,7 @@ impl fmt::Display for RepairObstacle {
             Self::FilledClaim => write!(
                 f,
                 "a new volume claim would not be empty; {RECREATE} without dataSource, \
-                 dataSourceRef and volumeName"
+                 dataSourceRef and volumeName in its volumeClaimTemplates"
             ),
             Self::InitContainer { name } => write!(
                 f,
@@ -120,8 +122,9 @@ impl fmt::Display for RepairObstacle {
                  rolling update finish",
             ),
             Self::HiddenUntilReady => f.write_str(
-                "the other members would not find a new pod; set publishNotReadyAddresses in the \
-                 Service that the StatefulSet's serviceName names",
+                "the other members would not find a new pod in DNS; make sure that the Service in \
+                 the StatefulSet's spec.serviceName exists, and has publishNotReadyAddresses: \
+                 true",
             ),
             Self::OtherMembers => f.write_str(
                 "--initial-cluster does not name exactly the StatefulSet's pods; correct that flag, or the number of replicas",

@@ -53,14 +53,14 @@ impl fmt::Display for Repairer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::HyperShift => {
-                "HyperShift repairs this etcd first, and deletes the volume claim of a crashing \
+                "HyperShift repairs this etcd itself, before hcp does, and deletes the volume claim of a crashing \
                  member; to leave repairs to hcp, install HyperShift with \
                  --enable-etcd-recovery=false"
             }
             Self::Hcp => "only hcp repairs this etcd; HyperShift's own automatic etcd recovery does not act on it, so it is repaired only if you run this program's repairs",
             Self::Unknown => {
-                "the HyperShift operator was not found; if it runs, it repairs this etcd first, \
-                 unless it was installed with --enable-etcd-recovery=false"
+                "the HyperShift operator was not found; if that operator does run, it repairs \
+                 this etcd before hcp does, unless it was installed with --enable-etcd-recovery=false"
             }
         })
     }

@@ -137,7 +137,7 @@ pub enum SetRestoreError {
     #[error(transparent)]
     Logbook(Box<RecoveryError>),
     /// A script in a helper pod has failed.
-    #[error("a script in the pod {pod} has failed")]
+    #[error("a step of the restore has failed in the helper pod {pod}")]
     #[non_exhaustive]
     Script {
         /// The pod.
@@ -149,7 +149,8 @@ pub enum SetRestoreError {
     #[error("{0}")]
     Stalled(String),
     /// A run has ended early. Plan and run again to resume it.
-    #[error("the restore is unfinished, and {}; resume it with the same arguments", phase.effect())]
+    #[error("the restore is unfinished, and {}; to resume it, fix the cause, and run the same \
+        restore again", phase.effect())]
     #[non_exhaustive]
     Unfinished {
         /// The phase that has failed.
@@ -175,7 +176,8 @@ pub enum SetRestoreError {
     },
     /// The `StatefulSet` or its namespace is going away. [`SetRestore::cancel_by_name`] frees the pods.
     #[error(
-        "the StatefulSet or its namespace has been deleted; cancel the restore, which removes its finalizers from the pods"
+        "the StatefulSet or its namespace has been deleted, so the restore cannot continue; \
+         cancel the restore to remove the finalizers that the restore has put on the pods"
     )]
     #[non_exhaustive]
     SetDeleted,
@@ -331,7 +333,9 @@ impl SetRestore {
             .find(|(it, _)| named.as_ref().is_none_or(|name| it.member == *name));
         let (Survivor { member, .. }, id) = newest.ok_or_else(|| {
             SetRestoreError::Stalled(
-                "no member answers; copy member/snap/db from a volume, and import that file as a backup"
+                "no member answers, so no member's data can be saved; copy the file \
+                 member/snap/db from the etcd data directory on a member's volume, and import \
+                 that file as a backup"
                     .to_owned(),
             )
         })?;
@@ -394,7 +398,9 @@ impl fmt::Display for SetRestore {
         if self.layout(&self.set).is_ok_and(|layout| layout.may_leave_on_stop()) {
             writeln!(
                 f,
-                "warning: the preStop hook may remove members from the old cluster; once the members stop, finish the restore instead of cancelling it"
+                "warning: the pods' preStop hook may remove each stopping member from etcd's \
+                 member list, so the old cluster may not start again; once the members stop, \
+                 finish the restore instead of cancelling it"
             )?;
         }
         for (number, phase) in (1..).zip(RestorePhase::ALL) {
@@ -419,7 +425,8 @@ impl fmt::Display for SetRestored {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(
             f,
-            "restored at revision {}; the old data are in member.old-N of each data directory",
+            "restored at revision {}; the old data are kept in each member's data directory, in \
+             a numbered subdirectory member.old-N",
             self.revision
         )?;
         if self.is_repeated {
@@ -432,11 +439,13 @@ impl fmt::Display for SetRestored {
         for member in &self.absent {
             writeln!(
                 f,
-                "warning: etcd has to serve without {member}; the cluster does not accept the old data of that member"
+                "warning: etcd has to serve without {member} for now: that member does not serve \
+                 the restored data, and cannot rejoin the cluster with its old data"
             )?;
         }
         if let Some(step) = &self.rejoin {
-            writeln!(f, "next, when each member can get a node and a volume: {step}")?;
+            writeln!(f, "next, once the pod of every member can be scheduled and can mount a \
+                volume: {step}")?;
         }
         self.diagnosis.fmt(f)
     }

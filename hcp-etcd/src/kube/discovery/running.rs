@@ -23,7 +23,8 @@ impl HostedEtcd {
                     format!("no pod returns the etcd member list; {pod}: {error}")
                 }
                 None => {
-                    "the member list does not match the pods; see `etcdctl member list`".to_owned()
+                    "etcd's member list does not match the pods; compare `etcdctl member list` \
+                     with the pods of the StatefulSet".to_owned()
                 }
             }
         })

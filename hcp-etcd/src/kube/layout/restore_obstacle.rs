@@ -41,12 +41,14 @@ impl RestoreObstacle {
         };
         match self {
             Self::Unread(source) => format!("the {source} of envFrom cannot be read; create the {source}, or allow `get` for it"),
-            Self::Script => format!("a script or an unknown image starts etcd, and may change the data; {by_hand}"),
+            Self::Script => format!("etcd is started by a script or by the entrypoint of an \
+                unknown image, which may change the restored data; {by_hand}"),
             Self::Setting(name) => format!("with the setting {name}, etcd may not start from the \
                 restored data; {by_hand}"),
             Self::InitContainer(name) => format!("the init container {name} may change the restored data; {by_hand}"),
             Self::Operator(kind) => format!(
-                "the operator of {kind} owns the StatefulSet, and may act during the restore; scale the operator's \
+                "the StatefulSet is owned by a resource of kind {kind}, whose operator may \
+                 interfere with the restore; scale the operator's \
                  Deployment to zero, and {by_hand}"
             ),
             Self::DisasterRecovery => format!(

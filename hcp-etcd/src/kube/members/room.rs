@@ -118,8 +118,8 @@ impl PodMembers {
 fn unless_forbidden<T>(what: &str, read: Result<T, KubeError>) -> Result<Option<T>, KubeError> {
     match read {
         Err(error) if error.is_forbidden() => {
-            warn!(target: "hcp_etcd::unchecked", %error, "not checked whether the new member gets \
-                {what}, because a permission is missing");
+            warn!(target: "hcp_etcd::unchecked", %error, "the repair skips the check whether \
+                {what} is available for the new member, because an RBAC permission is missing");
             Ok(None)
         }
         read => read.map(Some),

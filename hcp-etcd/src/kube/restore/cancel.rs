@@ -150,7 +150,8 @@ async fn restart(place: SetPlace<'_>, members: Vec<String>) -> Result<(), SetRes
     while let Some(first) = blocked.first() {
         if start.elapsed() > STOP_TIMEOUT {
             return Err(SetRestoreError::Stalled(format!(
-                "the pod {first} has not stopped; check its node, and cancel again"
+                "the cancellation is unfinished, because the pod {first} has not stopped; check \
+                 the pod's node, and cancel the restore again"
             )));
         }
         let view = observer.view().await?;
@@ -219,7 +220,8 @@ impl fmt::Display for UnfinishedRestore {
         let Self { phase, began, data, .. } = self;
         write!(
             f,
-            "a restore of {} is unfinished since {began:.0}, in the phase \"{phase}\": {}, and no member \
+            "a restore is unfinished (requested data: {}); it began at {began:.0}, and is in the \
+             phase \"{phase}\": {}, and no member \
              is repaired until the restore is finished or cancelled",
             data.escape_debug(),
             phase.effect()
@@ -232,7 +234,9 @@ impl fmt::Display for Cancellation {
         f.write_str(match self {
             Self::Nothing => "no restore is unfinished",
             Self::Undone => "the restore is cancelled",
-            Self::Abandoned => "the restore is cancelled, and the pods' finalizers are removed; the volumes may have different data, so restore again if you still use them",
+            Self::Abandoned => "the restore is cancelled, and the pods' finalizers are removed; some \
+                volumes may have the restored data and others the old data, so restore again \
+                before you run etcd on these volumes",
         })
     }
 }

@@ -111,7 +111,9 @@ impl Helpers {
                 && !plan.layout(&plan.set)?.may_leave_on_stop();
             match script_failure(plan, pod, error) {
                 Err(SetRestoreError::Script { pod: helper, source }) if is_dispensable => {
-                    tracing::warn!(target: "hcp_etcd::unchecked", helper, cause = %source, "writing to a volume failed, so the other members start without that volume's member");
+                    tracing::warn!(target: "hcp_etcd::unchecked", helper, cause = %source, "a \
+                        helper pod failed to write the restored data to its member's volume; the \
+                        restore continues, and starts etcd without that member");
                     self.given_up.insert(pod.uid());
                 }
                 failure => return failure,

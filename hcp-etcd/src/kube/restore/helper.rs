@@ -110,7 +110,9 @@ impl SetRestore {
         let name = &member.name;
         let unreadable = || {
             SetRestoreError::Stalled(format!(
-                "the data directory of {name} cannot be read from the pod template"
+                "the path of the data directory of {name} cannot be determined from the \
+                 StatefulSet's pod template; check --data-dir and its volume mount in that \
+                 template"
             ))
         };
         // After the stop, a change of the template must not keep the data from the members.

@@ -93,7 +93,8 @@ pub(super) async fn start(
         return Ok(());
     };
     let what = format!(
-        "create the pod {}, which the StatefulSet does not create until an earlier pod is ready",
+        "create the pod {} in place of the StatefulSet controller, which waits for an earlier pod \
+         to be ready",
         member.name
     );
     answer(what, place.api().create(&PostParams::default(), &pod).map(accepting(&[409]))).await

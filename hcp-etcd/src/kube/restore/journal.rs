@@ -113,7 +113,8 @@ impl Journal {
             }
         };
         let written =
-            answer(format!("write the restore journal to ConfigMap {name} (a conflict means that another process has changed the journal)"), writing)
+            answer(format!("save the restore's progress in ConfigMap {name} (after a Conflict, \
+                check whether another process is running or cancelling this restore)"), writing)
                 .await?;
         self.version = written.metadata.resource_version;
         Ok(())

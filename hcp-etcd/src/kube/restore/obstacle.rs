@@ -107,7 +107,8 @@ impl Obstacle {
             ),
             Self::LeftOut { member, cause } => (
                 "member-left",
-                format!("etcd may have to serve without {member}, because {cause}"),
+                format!("the restore may leave out {member}, and start etcd without that member, \
+                    because {cause}"),
                 "repair that member after the restore",
             ),
             Self::ClaimDeleted { claim, is_stopped: false, .. } => (
@@ -126,7 +127,8 @@ impl Obstacle {
             Self::SpareClaims { claims, .. } => (
                 "spare-claims",
                 format!(
-                    "the volume claims {} are not restored, so their members could serve the old data with a quorum if the StatefulSet is scaled up again",
+                    "the volume claims {} are not restored, because their pods are outside the \
+                     current replicas; those pods could form a quorum and serve the old data if the StatefulSet is scaled up again",
                     claims.join(", ")
                 ),
                 "scale the StatefulSet back to its earlier size first, so that all members are restored; \
@@ -147,7 +149,8 @@ impl Obstacle {
             Self::TemplateUnproven => (
                 "template-unproven",
                 "the pod template has changed, and no member has run with the new template".to_owned(),
-                "if the new pods do not start, revert the change while the restore waits",
+                "if the new pods do not start, leave the restore running, and revert the change \
+                 of the pod template",
             ),
             Self::OutdatedPod { member } => (
                 "workload-rolls-out",
@@ -162,9 +165,11 @@ impl Obstacle {
             Self::Denied(Denial { answer, .. }) => (
                 "admission-unproven",
                 format!(
-                    "the dry run of a member's pod has failed, but the StatefulSet controller may get another answer: {answer}"
+                    "a dry run of creating a member's pod has failed; if the StatefulSet \
+                     controller gets the same answer, the members cannot start again: {answer}"
                 ),
-                "check whether the API server also gives this answer to the StatefulSet controller",
+                "before you restore, check whether the cause also applies to pods that the \
+                 StatefulSet controller creates",
             ),
             Self::Missing(cause) => (
                 "reference-missing",

@@ -25,7 +25,7 @@ pub enum Rejoin {
 }
 
 const SECOND_RESTORE: &str =
-    "stop the clients, take a backup, and restore that backup to all members";
+    "stop etcd's clients, take a new backup, and restore that backup to all members";
 
 impl Rejoin {
     pub(super) fn of(obstacles: &Result<Vec<RepairObstacle>, KubeError>) -> Self {

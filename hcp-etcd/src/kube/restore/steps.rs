@@ -125,7 +125,7 @@ impl Procedure<'_, '_> {
             .await?;
             self.enter(RestorePhase::Swap).await?;
             self.plan.journal.left_out = self.until(|this, view| this.swap(view).boxed()).await?;
-            self.reporter.set("the restore is not yet recorded in the backup store");
+            self.reporter.set("the restore is being recorded in the backup store");
             Box::pin(self.plan.record()).await;
         }
         self.enter(RestorePhase::Start).await?;
@@ -134,7 +134,7 @@ impl Procedure<'_, '_> {
         })
         .await?;
         let (diagnosis, absent) = self.until(|this, view| this.start(view).boxed()).await?;
-        self.reporter.set("the restored cluster is not yet recorded in the repair logbook (the stored history that automatic repairs rely on)");
+        self.reporter.set("the restored cluster is being recorded in the repair logbook (the stored history that automatic repairs rely on)");
         let mut executor = self.plan.etcd.executor("").map_err(KubeError::from)?;
         Box::pin(executor.accept_cluster()).await.map_err(logbook_error)?;
         self.place.set_hands_off(false).await?;
@@ -246,7 +246,9 @@ impl Procedure<'_, '_> {
             .iter()
             .filter(|member| member.state.serves() && member.revision.is_some_and(is_older));
         if view.is_majority(emptied.count()) {
-            return Err(SetRestoreError::Stalled("the members serve OTHER DATA than the restored data, perhaps from new volumes; running the restore again loads the data again".to_owned()));
+            return Err(SetRestoreError::Stalled("a majority of the members serve OTHER DATA, with \
+                a lower revision than the restored data, perhaps because they got new volumes; \
+                run the restore again to load the backup onto their volumes".to_owned()));
         }
         let absent = diagnosis
             .members

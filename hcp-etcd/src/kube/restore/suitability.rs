@@ -37,7 +37,7 @@ pub(super) async fn check(etcd: &HostedEtcd) -> Result<StatefulSet, SetRestoreEr
     let missing = denied(&etcd.kube, etcd.namespace(), needed.collect()).await?;
     reasons.extend(
         missing.iter().map(|it| {
-            format!("you lack permission to {} {} in its namespace", it.verb, it.resource)
+            format!("you lack permission to {} {} in the StatefulSet's namespace", it.verb, it.resource)
         }),
     );
     if reasons.is_empty() { Ok(set) } else { refuse(reasons) }
@@ -64,8 +64,9 @@ async fn reasons(
         layout.restore_obstacles(service).iter().map(|it| it.explain(&layout)).collect();
     if places(&layout) != known {
         reasons.push(
-            "a ConfigMap has changed the members or their directories since the StatefulSet was read; \
-             start again, so that the StatefulSet is read again"
+            "the members or their directories, which etcd's container takes from a ConfigMap, \
+             have changed since the StatefulSet was read; run the restore again, so that the \
+             StatefulSet is read again"
                 .to_owned(),
         );
     }

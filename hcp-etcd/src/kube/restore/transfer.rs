@@ -97,7 +97,8 @@ impl SetRestore {
             let mut names = self.journal.run.members.iter().map(|(member, _)| member.as_str());
             let member = names.find(|member| helper::name_of(member) == pod.name_any());
             let member =
-                member.ok_or_else(|| io::Error::other("the pod belongs to no etcd member"))?;
+                member.ok_or_else(|| io::Error::other("the name of a helper pod matches none of \
+                    the etcd members that this restore has recorded"))?;
             members.push((self.receiver(pod), member));
         }
         directory.send(members, &prologue(size), (0, encoding), progress).await
@@ -126,6 +127,6 @@ fn prologue(room: u64) -> String {
         r#"until [ -e /dev/shm/ready ]; do sleep 1; done
 rm -rf "$WORK"/part.*
 set -- $(df -Pk "$WORK" | tail -n 1)
-[ "$4" -ge {needed} ] || fail "the volume has $4 KiB free, and needs {needed}; expand it, or delete old data""#
+[ "$4" -ge {needed} ] || fail "the volume has $4 KiB free, and the restore needs {needed} KiB free; expand the volume, or delete files that etcd does not use, such as member.old-N directories of earlier restores""#
     )
 }

@@ -104,7 +104,7 @@ impl Wait<'_, '_> {
             Ok(Ok(found)) => return Ok(Some(found)),
             Ok(Err(missing)) => missing,
             Err(SetRestoreError::Kube(error)) if error.is_retryable() => {
-                format!("cannot {error}\n  {}", words_of(&error))
+                format!("{error}\n  {}", words_of(&error))
             }
             Err(error) => return Err(error),
         };

@@ -13,7 +13,7 @@ use crate::snapshot::Sha256Digest;
 
 /// The shell functions that the scripts and their prologues use.
 pub(in crate::kube) const FUNCTIONS: &str = r#"fail() { echo "$1" >&2; exit 1; }
-has_size() { set -- "$2" $(ls -ln "$1"); [ "$1" -eq "$6" ] || fail "only $6 of $1 bytes have arrived"; }"#;
+has_size() { set -- "$2" $(ls -ln "$1"); [ "$1" -eq "$6" ] || fail "the transfer is incomplete: only $6 of $1 bytes have arrived in the pod"; }"#;
 
 /// The transfer of a file from one byte on.
 #[derive(Debug)]
@@ -105,7 +105,7 @@ cd "$WORK/part.$$""#
         if let Some(sha256) = sha256 {
             lines.push(format!(
                 r#"set -- $(sha256sum db)
-[ "$1" = {sha256} ] || {{ rm db; fail "the data are damaged, or the image lacks sha256sum: expected sha256 {sha256}"; }}"#
+[ "$1" = {sha256} ] || {{ rm db; fail "the data that the pod received are damaged, or the image of the pod lacks sha256sum: expected sha256 {sha256}"; }}"#
             ));
         }
         lines.join("\n")
