@@ -42,7 +42,8 @@ fn read_kubeconfig(text: &str) -> Result<Kubeconfig, Error> {
     let kubeconfig = Kubeconfig::from_yaml(text)
         .map_err(|_| "its kubeconfig is not valid; correct the Secret, or restore it")?;
     if names_files(&kubeconfig) {
-        return Err("its kubeconfig names programs or files; it may only contain data".into());
+        return Err("its kubeconfig is refused because it uses exec, an auth-provider or a file \
+            path; embed the certificates and credentials in the kubeconfig instead".into());
     }
     Ok(kubeconfig)
 }

@@ -38,7 +38,8 @@ pub fn read<'de, D: Deserializer<'de>>(from: D) -> Result<Selector, D::Error> {
         let has_values = values.as_ref().is_some_and(|values| !values.is_empty());
         let fits = has_values == matches!(&*operator, "In" | "NotIn");
         let expression = Expression::try_from(LabelSelectorRequirement { key, operator, values });
-        let help = "use the operator In or NotIn with values, or Exists or DoesNotExist without";
+        let help = "each entry of matchExpressions needs either the operator In or NotIn with \
+            values, or the operator Exists or DoesNotExist without values";
         expression.ok().filter(|_| fits).ok_or_else(|| D::Error::custom(help))
     });
     labels.chain(expressions).collect()

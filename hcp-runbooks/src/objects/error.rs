@@ -21,7 +21,8 @@ pub enum ObjectsError {
     #[error(transparent)]
     Backup(#[from] BackupError),
     /// The temporary copy of a backup cannot be used.
-    #[error("cannot use a temporary copy of the backup; check the store's scratch directory")]
+    #[error("cannot use a temporary copy of the backup; check that the scratch directory, by \
+        default the system's temporary directory, is writable and has free space")]
     TemporaryCopy(#[source] io::Error),
     /// The resource is not built in, and has no objects.
     #[error("the backup has no resource {0:?}; list all objects to see the resources")]
@@ -30,7 +31,8 @@ pub enum ObjectsError {
     #[error("the backup has no {0}; list its objects, or try an older backup")]
     NotFound(Selector),
     /// Several objects match.
-    #[error("{} objects match, such as {}; give the name, the namespace or the group", .0.len(), examples(.0))]
+    #[error("{} objects match, such as {}; select one object by adding its name, its namespace or \
+        its resource's API group", .0.len(), examples(.0))]
     Ambiguous(Vec<ObjectId>),
     /// The object exists, but cannot be decrypted or decoded.
     #[error("{id}: {reason}")]
@@ -51,7 +53,9 @@ pub enum ObjectsError {
     Yaml(#[from] hcp_core::yaml::YamlError),
     /// No key is that of an object, so a list or a comparison would say nothing.
     #[error(
-        "the backup has no object below /registry/, /kubernetes.io/ or /openshift.io/; if it is the etcd of a Kubernetes API, name its --etcd-prefix"
+        "the backup has no object below /registry/, /kubernetes.io/ or /openshift.io/; if this \
+         etcd belongs to a Kubernetes API server, give the key prefix that is set in that \
+         server's --etcd-prefix"
     )]
     NoObjects,
     /// The deletion of this namespace had begun, so some of its objects may be gone.
@@ -61,7 +65,8 @@ pub enum ObjectsError {
     )]
     Terminating(String),
     /// No key below the given prefix is that of an object.
-    #[error("the backup has no object below {0:?}; name the --etcd-prefix of the API server")]
+    #[error("the backup has no object below {0:?}; give the key prefix that is set in the \
+        Kubernetes API server's --etcd-prefix")]
     NoObjectsBelow(String),
 }
 
@@ -96,7 +101,9 @@ impl ObjectsError {
 pub enum Unreadable {
     /// The object is encrypted, and no key was given.
     #[error(
-        "encrypted with the key {name:?}; give the Secret that spec.secretEncryption of the HostedCluster names"
+        "encrypted with the key {name:?}; to decrypt it, give that key; for a hosted cluster, \
+         save the Secret named in the HostedCluster's spec.secretEncryption to a file, and use it \
+         as the key file"
     )]
     KeyMissing {
         /// The name of the key.
@@ -112,7 +119,8 @@ pub enum Unreadable {
     },
     /// Only a key management service can decrypt the object.
     #[error(
-        "encrypted by the KMS plugin {name:?}, whose key never leaves the KMS; restore the backup for an API server with that plugin"
+        "encrypted by the KMS plugin {name:?}, whose key never leaves the KMS; to read this \
+         object, restore the backup into an etcd whose API server uses that plugin"
     )]
     Kms {
         /// The name of the plugin.
@@ -120,7 +128,9 @@ pub enum Unreadable {
     },
     /// The object is encrypted with a provider that this version does not know.
     #[error(
-        "encrypted with {provider:?}, but only aescbc, aesgcm and secretbox are supported; restore the backup for an API server with that key"
+        "encrypted with {provider:?}, but only aescbc, aesgcm and secretbox are supported; to \
+         read this object, restore the backup into an etcd whose API server has that encryption \
+         provider and its key"
     )]
     UnsupportedProvider {
         /// The provider.

@@ -71,7 +71,8 @@ impl fmt::Display for Note {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::UnknownField(field) => {
-                write!(f, "INCOMPLETE: {field} is unknown, and left out; use a newer hcp")
+                write!(f, "INCOMPLETE: {field} is unknown to this version of hcp, and is missing \
+                    from the output; use a newer hcp")
             }
             Self::SecretsHidden => {
                 f.write_str("secret values are hidden, so this cannot be applied")
@@ -107,10 +108,11 @@ impl fmt::Display for Removal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::OwnerMayBeGone => {
-                "if the owner is gone, Kubernetes would delete the object again"
+                "with this field, Kubernetes would garbage-collect the applied object if its \
+                 owner no longer exists"
             }
             Self::AssignedByCluster => "the cluster assigns a new value",
-            Self::NotInNewObject => "a new object must not have it",
+            Self::NotInNewObject => "Kubernetes rejects this field when an object is created",
             Self::PushedTags => {
                 "PUSHED TAGS do not come back when you apply this ImageStream; push the images again, \
                  or run `oc tag` with the images that status.tags lists in the backup"

@@ -21,8 +21,8 @@ use crate::runbooks::Stopped;
 pub enum UpgradeError {
     /// A rollout has failed.
     #[error(
-        "{cluster}: {standing}{}\nNo further upgrade step is started on any cluster. Remove the cause, \
-         and run the upgrade again.",
+        "{cluster}: {standing}{}\nNo further upgrade step is started on any cluster. Fix the \
+         cause of this failure, and run the upgrade again.",
         lines(diagnosis)
     )]
     Failed {
@@ -34,10 +34,12 @@ pub enum UpgradeError {
         diagnosis: Option<Box<Diagnosis>>,
     },
     /// These clusters allow no step, and all others are finished or wait for them.
-    #[error("the upgrade cannot go on:{}\nRemove the causes or leave these clusters out, and run it again.", lines(.0))]
+    #[error("the upgrade cannot go on:{}\nFix these problems, or leave these clusters out of the \
+        upgrade. Then run the upgrade again.", lines(.0))]
     Blocked(Vec<ClusterPlan>),
     /// The next steps belong into Git.
-    #[error("commit these changes, and run the upgrade again:{}", lines(.0.iter().map(|patch| format!("---\n{patch}"))))]
+    #[error("the next upgrade steps must be made through Git; commit these changes to your \
+        manifests, and run the upgrade again:{}", lines(.0.iter().map(|patch| format!("---\n{patch}"))))]
     NeedsCommit(Vec<GitPatch>),
     /// The target or the waves do not fit the clusters.
     #[error(transparent)]

@@ -147,7 +147,8 @@ fn common_service<'a>(clusters: &[Cluster<'a>]) -> &'a str {
     let named = readable.map(|cluster| cluster.spec.update_service.as_deref());
     let mut services: BTreeSet<_> = named.map(|url| url.filter(|url| !url.is_empty())).collect();
     if services.len() > 1 {
-        tracing::warn!(target: LOG_TARGET, "the clusters differ in spec.updateService, so Red Hat's service is used");
+        tracing::warn!(target: LOG_TARGET, "the clusters differ in spec.updateService, so the \
+            update graph for all of them is fetched from Red Hat's public update service");
         services.clear();
     }
     services.pop_first().flatten().unwrap_or(GraphSource::RED_HAT)

@@ -284,7 +284,8 @@ impl fmt::Display for Effect {
             Self::SetHandsOff(Some(_)) => f.write_str("forbid automatic repairs of etcd"),
             Self::SetHandsOff(None) => f.write_str("allow automatic repairs of etcd"),
             Self::AcceptCluster => {
-                f.write_str("record in etcd's repair history that the restored data is correct")
+                f.write_str("tell the automatic repairs of etcd to accept the restored etcd \
+                    cluster as the right one")
             }
             Self::SetRepairHistory(_) => f.write_str("write etcd's earlier repair history back"),
             Self::BackUp => f.write_str("back up etcd"),

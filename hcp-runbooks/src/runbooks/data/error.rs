@@ -36,7 +36,8 @@ pub enum RunbookError {
     },
     /// A step has made no progress for 15 minutes, or has lasted for an hour.
     #[error(
-        "cannot {step}: {missing}{}repair this and try again, or undo the operation if its plan allows that",
+        "cannot {step}: {missing}{}once the cause is fixed, try again, or undo the operation if \
+         an undo is still possible",
         if ends_with_command(missing) { "\n" } else { "; " }
     )]
     Stuck {

@@ -90,9 +90,10 @@ impl fmt::Display for Nodes {
                 NodePools stay paused, because they would provision other hosts."
             }
             Self::Lost => {
-                "The nodes were virtual machines on the source management cluster, and \
-                are lost with their disks. The NodePools stay paused: unpause them for new nodes, \
-                and delete the old Nodes."
+                "The nodes were virtual machines on the source management cluster, and are lost \
+                 with their disks. The NodePools stay paused: to get new nodes, remove \
+                 spec.pausedUntil from each NodePool. Also delete the old Node objects in the \
+                 hosted cluster."
             }
         })
     }
@@ -130,7 +131,8 @@ impl fmt::Display for Recovered {
             )?;
         }
         for node in &self.unheard {
-            writeln!(f, "Node {node} has not sent a heartbeat, and has no Machine.")?;
+            writeln!(f, "Node {node} has not sent a heartbeat, and has no Machine, so no NodePool \
+                replaces it. Check its instance or host yourself.")?;
         }
         for pool in &self.paused_pools {
             writeln!(f, "NodePool {pool} stays paused until you remove its spec.pausedUntil.")?;

@@ -42,7 +42,7 @@ pub struct Runs {
 
 /// The result of [`Once::turn`](crate::runbooks::Once::turn).
 #[derive(Clone, Debug)]
-#[must_use = "the operation continues only if you call it again"]
+#[must_use = "the operation continues only if you call `turn` again"]
 pub struct Turn {
     status: RunStatus,
     direction: Direction,

@@ -114,9 +114,9 @@ impl DataReview {
         let running = running_members(reader)?;
         if let Some(older) = history.continued_instead(chosen, BackupScope::default(), &running) {
             self.notices.push(Notice::DataChoice(format!(
-                "the chosen data are from another etcd cluster, such as a restored copy or an undone \
-                 restore; the data of the running etcd descend from the backup {}, so name that backup \
-                 to restore them",
+                "the chosen restore point was not recorded from the etcd that runs now, but from \
+                 another etcd cluster, such as a restored copy or a restore that was undone; to \
+                 restore the running etcd's own data, choose the backup {} instead",
                 older.id()
             )));
         }

@@ -42,19 +42,21 @@ const fn way_back(
     match (is_managed, has_secret) {
         (true, _) if backup.encryption_keys.len() > 1 => (
             None,
-            "this release keeps only one encryption key, so choose a backup from before or after the key rotation",
+            "the cluster's OpenShift release keeps only one encryption key, but this backup needs \
+             several, so choose a backup taken before or after the key rotation, not during it",
         ),
         (true, true) => (
             Some("activeKey"),
-            "this release ignores backupKey, so make the missing key the active key in \
-             spec.secretEncryption again, while the HostedCluster is not paused; if the hosted \
-             cluster's API is up, wait for the condition EtcdDataEncryptionUpToDate. Rotate the key \
-             again after the restore",
+            "the cluster's OpenShift release ignores backupKey, so make the missing key the \
+             active key in spec.secretEncryption again, while the HostedCluster is not paused; if \
+             the hosted cluster's API is up, wait for the condition EtcdDataEncryptionUpToDate. \
+             Rotate the key again after the restore",
         ),
         (true, false) => (
             None,
-            "this release ignores backupKey, so make the missing key the active key in spec.secretEncryption \
-             again; no Secret with this key was found",
+            "the cluster's OpenShift release ignores backupKey, so make the missing key the \
+             active key in spec.secretEncryption again; no Secret with this key was found, so you \
+             must find that Secret or create it again first",
         ),
         (false, true) => (
             Some("backupKey"),

@@ -121,11 +121,17 @@ impl fmt::Display for Notice {
                 duplicate: it was created again, with the same infraID as the cluster on the \
                 destination."),
             Self::OidcOverwritten => f.write_str(
-                "The second cluster with the same infraID on the source may have overwritten the OIDC documents. Afterwards, remove only the finalizer hypershift.io/aws-oidc-discovery from the HostedCluster on the destination: its operator then uploads them again, to its own bucket.",
+                "The duplicate HostedCluster on the source may have overwritten the cluster's \
+                 OIDC documents. After the clean-up, remove the finalizer \
+                 hypershift.io/aws-oidc-discovery, and no other, from the HostedCluster on the \
+                 destination. The HyperShift operator there then uploads the documents again, to \
+                 its own bucket.",
             ),
             Self::NewerSnapshot(time) => write!(
                 f,
-                "The store has a newer backup, of {time:.0}. You can restore it in place afterwards."
+                "The store has a newer backup, taken at {time:.0}, which this recovery does not \
+                 use. To get its data, restore that backup into the recovered cluster after the \
+                 recovery."
             ),
             Self::NewerRecording(time) => write!(
                 f,
@@ -139,7 +145,10 @@ impl fmt::Display for Notice {
             }
             Self::NoHostName(service) => write!(
                 f,
-                "{service} has no host name of its own. Nodes and users reach it only if you point its old address at the destination."
+                "{service} has no host name of its own in the HostedCluster's spec.services, so \
+                 nodes and users keep using its address on the old management cluster. They reach \
+                 {service} only if you make that address lead to the destination management \
+                 cluster."
             ),
             Self::PoolRollsOut(pool) => write!(
                 f,
@@ -158,7 +167,8 @@ impl fmt::Display for Notice {
             Self::Unsaved(gap) => gap.fmt(f),
             Self::NeverRun(platform) => write!(
                 f,
-                "This procedure has never been tested with the real operators on the platform {}. It takes the same steps as on AWS, so try it with a test cluster first.",
+                "This procedure has never been tested with HyperShift's operators on the platform \
+                 type {}, so try it with a test cluster first. It takes the same steps as on AWS.",
                 Printable::new(platform)
             ),
             Self::NoMachines => f.write_str(
@@ -174,7 +184,9 @@ impl fmt::Display for Notice {
                 joined(ports)
             ),
             Self::FreeHosts => f.write_str(
-                "The destination needs multicluster engine (MCE) 2.9 or newer to adopt the hosts. Unused hosts are not moved: boot them from the destination's discovery image.",
+                "The destination needs multicluster engine (MCE) 2.9 or newer to adopt the \
+                 bare-metal hosts. Hosts that this cluster does not use are not moved; to use \
+                 them on the destination, boot them from the destination's discovery image.",
             ),
             Self::RouterDomain(domain) => write!(
                 f,

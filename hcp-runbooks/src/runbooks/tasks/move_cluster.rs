@@ -327,7 +327,8 @@ impl fmt::Display for MoveCluster {
                 state.number_of(Step::StopSource),
                 state.number_of(Step::Unpublish),
                 self.estimate
-                    .map(|it| format!(", for {it} and until DNS follows"))
+                    .map(|it| format!(", for {it}, plus the time until DNS points at the \
+                        destination"))
                     .unwrap_or_default(),
                 state.number_of(Step::StartPools)
             );

@@ -284,7 +284,8 @@ impl fmt::Display for RestoreInPlace {
             return obstacle.fmt(f);
         }
         if let Some(survivors) = &self.details.survivors {
-            writeln!(f, "etcd is not healthy. This data still exists:\n{survivors}")?;
+            writeln!(f, "etcd is not healthy. These data were found on its members and in the \
+                backup:\n{survivors}")?;
         }
         if self.details.should_salvage {
             let names = if f.alternate() { String::new() } else { rust_names(&self.advice()) };
@@ -299,8 +300,10 @@ impl fmt::Display for RestoreInPlace {
         } else {
             writeln!(
                 f,
-                "All writes since {:.0} are lost. If etcd still answers, you can back them up first; \
-                 then name this backup explicitly, because it is no longer the newest.",
+                "All writes since {:.0} are lost. If etcd still answers, you can keep a copy of \
+                 these writes by taking a new backup first. If you do, give this plan's backup or \
+                 restore point explicitly when you restore, because the default is the newest \
+                 backup.",
                 backup.time
             )?;
         }
@@ -323,8 +326,9 @@ impl fmt::Display for RestoreInPlace {
         } else if state.had_quorum() {
             write!(
                 f,
-                "`undo` gives the members their old data back, until step {} is done. Once an hour has \
-                 passed since step {}, `undo` is refused if the API is up again.",
+                "Until step {} is done, `undo` can give the etcd members their old data back. But \
+                 from one hour after step {}, `undo` is refused if the API servers have been \
+                 started again.",
                 state.number_of(Step::Unpause),
                 state.number_of(Step::StopEtcd)
             )

@@ -96,7 +96,8 @@ impl fmt::Display for RemedyPlan {
             SafeRemedy::AdoptMachine(_) => "The NodePool manages this Machine again.",
             SafeRemedy::ReplaceMachine(_) => "If the instance still exists, it is TERMINATED. Its NodePool starts a new instance.",
             SafeRemedy::ConfirmNodeOff(_) => "No program can check that the node is switched off. If it still runs, its volumes can be damaged.",
-            SafeRemedy::ReplaceVolume(_) => "The restore writes the backup's data to the new volume.",
+            SafeRemedy::ReplaceVolume(_) => "The member gets a new, empty volume. The unfinished \
+                restore writes the backup's data to that volume when it continues.",
             SafeRemedy::RenewEtcdCertificates => "All members of etcd and all API servers restart with the new certificates, so the API is down meanwhile.",
         })
     }

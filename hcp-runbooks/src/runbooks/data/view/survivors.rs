@@ -184,7 +184,8 @@ impl fmt::Display for Survivors {
             writeln!(f, "  not compared, and perhaps newer: {entry}")?;
         }
         f.write_str(
-            "A member may have missed the last writes that the other members have acknowledged.",
+            "Any one member's data, even the newest found, may lack the last writes that etcd \
+             confirmed to its clients.",
         )
     }
 }

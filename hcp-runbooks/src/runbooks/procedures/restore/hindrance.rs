@@ -52,11 +52,15 @@ impl fmt::Display for Hindrance {
         match self {
             Self::ClusterBlocked { condition } => write!(
                 f,
-                "the operator does not update the cluster while {condition}\n  Step {pause} does not wait for the node pools, and step {unpause} unpauses the control plane itself."
+                "the HyperShift operator does not reconcile the cluster while {condition}\n  This \
+                 does not block the restore: step {pause} does not wait for the NodePools to be \
+                 paused, and step {unpause} unpauses the control plane without the operator."
             ),
             Self::PoolBlocked { pool, condition } => write!(
                 f,
-                "the operator does not pause the machines of NodePool {pool} while {condition}\n  Step {pause} does not wait for this pool."
+                "the HyperShift operator does not pause the machines of NodePool {pool} while \
+                 {condition}\n  This does not block the restore: step {pause} does not wait for \
+                 this pool to be paused."
             ),
             Self::OperatorDown { deployment } => {
                 write!(

@@ -97,7 +97,8 @@ const fn rows(add_script: &'static str, starting: &'static [Guard]) -> [Row; 10]
         row(Step::StopEtcd, "stop etcd", API_DOWN).until("all pods have ended"),
         row(Step::AddScript, add_script, API_DOWN),
         row(Step::StartEtcd, "start etcd", API_DOWN)
-            .until("every member has switched its data directory to the backup's data (in an undo, to its old data)")
+            .until("every member has switched its data directory: to the backup's data in a \
+                restore, or back to its old data in an undo")
             .slow(),
         row(Step::RemoveScript, "remove the restore from etcd's pods", API_DOWN)
             .until("the etcd members answer, and their data hashes are equal")
