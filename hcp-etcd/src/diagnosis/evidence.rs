@@ -222,7 +222,8 @@ impl fmt::Display for Evidence {
             Self::AnsweredByAnother { name } => {
                 write!(
                     f,
-                    "member {name:?} answers at its client URL, or the two members' data directories are swapped"
+                    "member {name:?} answers at this member's client URL: either the URL is wrong, \
+                     or the two members' data directories are swapped"
                 )
             }
             Self::ForeignCluster { id, expected: Some(expected) } => {
@@ -237,7 +238,8 @@ impl fmt::Display for Evidence {
             Self::NotInEachOthersList { other, listed } => {
                 write!(
                     f,
-                    "it and {other} both reach a quorum, but their member lists differ (entries in its list: {listed})"
+                    "this member and {other} both reach a quorum, but their member lists differ, \
+                     so they act as separate clusters (entries in this member's list: {listed})"
                 )
             }
         }

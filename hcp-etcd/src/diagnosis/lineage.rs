@@ -209,7 +209,8 @@ impl fmt::Display for LostHistory {
             Self::OtherData { members } => {
                 write!(
                     f,
-                    "members that now run with another data directory or volume than before: {members}"
+                    "a majority of the members ({members}) now run with a different data directory \
+                     or volume than before"
                 )
             }
             Self::Overwritten => f.write_str(

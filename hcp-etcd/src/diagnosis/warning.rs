@@ -123,8 +123,9 @@ impl fmt::Display for Warning {
         match self {
             Self::Space { member, size, free, quota, .. } => write!(
                 f,
-                "{member} has {}, which is {} % of its quota; at 100 %, etcd refuses writes. A \
-                 defragmentation would free {}; otherwise compact, delete keys, or raise --quota-backend-bytes",
+                "{member} has a database of {}, which is {} % of its quota; at 100 %, etcd refuses \
+                 writes. A defragmentation would free {}; if that is not enough, compact, delete \
+                 keys, or raise --quota-backend-bytes",
                 bytes(*size),
                 size.saturating_mul(100) / quota.max(&1),
                 bytes(*free)

@@ -418,7 +418,7 @@ impl fmt::Display for ControlAction {
         f.pad(match self {
             Self::Inspect => "inspect",
             Self::Restart => "restart",
-            Self::StartFresh => "start afresh",
+            Self::StartFresh => "reinitialize",
             Self::Compare => "compare the data of",
             Self::Delete => "delete set-aside data of",
         })

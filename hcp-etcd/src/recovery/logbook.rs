@@ -67,7 +67,9 @@ pub trait LogbookStore: fmt::Debug + Send + Sync {
 pub enum LogbookError {
     /// Another replica has changed the logbook since it was read.
     #[error(
-        "another replica of this program has changed the repair logbook (the stored repair history and lock); read the logbook again"
+        "another replica of this program has changed the repair logbook (the stored repair history \
+         and lock) since this replica read it, so this write was rejected; a running repair reads \
+         the logbook again by itself"
     )]
     Conflict,
     /// The store failed.

@@ -196,14 +196,15 @@ impl Step {
 impl fmt::Display for Step {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Snapshot { from } => write!(f, "snapshot {from}, and compare"),
+            Self::Snapshot { from } => write!(f, "snapshot {from}, and compare any old data with \
+                that snapshot"),
             Self::MoveLeader { to } => write!(f, "move leadership to {to}"),
             Self::Remove { id } => write!(f, "remove {id} from the member list"),
             Self::AddLearner => f.pad("add it as a learner"),
-            Self::StartFresh => f.pad("set its data aside, start it empty"),
+            Self::StartFresh => f.pad("set its old data aside, and start it without data"),
             Self::CatchUp => f.pad("wait until it has caught up"),
             Self::Promote => f.pad("promote it to voter"),
-            Self::Verify => f.pad("verify that all agree"),
+            Self::Verify => f.pad("verify that all members have the same data"),
         }
     }
 }

@@ -115,7 +115,7 @@ pub struct Proof {
 #[derive(Debug, thiserror::Error)]
 pub enum RecoveryError {
     /// The cluster refused a call, or did not answer.
-    #[error("step {step} of member {member}")]
+    #[error("the step \"{step}\" for member {member} has failed")]
     Api {
         /// The member.
         member: MemberName,
@@ -128,7 +128,7 @@ pub enum RecoveryError {
     #[error(transparent)]
     Control(#[from] ControlError),
     /// A dangerous step could not be proved to be safe.
-    #[error("step {step} of member {member} was {refusal}")]
+    #[error("the step \"{step}\" for member {member} was {refusal}")]
     Unproved {
         /// The member.
         member: MemberName,
@@ -138,7 +138,8 @@ pub enum RecoveryError {
         refusal: Refusal,
     },
     /// The directory for snapshots cannot be used.
-    #[error("snapshot directory {}: give a directory that this process can write", path.display())]
+    #[error("cannot use the snapshot directory {}; make it writable for this process, or choose \
+        another directory", path.display())]
     SnapshotDirectory {
         /// The directory.
         path: PathBuf,
@@ -156,7 +157,9 @@ pub enum RecoveryError {
     },
     /// Too many other clusters replace members now ([`Executor::with_permits`](super::Executor::with_permits)).
     #[error(
-        "the repair waits, because many other clusters are replacing members now: look for a common cause, such as their storage"
+        "the repair waits, because many other clusters are replacing members now, and only a \
+         limited number may do so at once; check whether their failures have a common cause, such \
+         as their storage"
     )]
     TooManyReplacements,
     /// Another replica acts on this cluster.

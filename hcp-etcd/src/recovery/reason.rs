@@ -339,7 +339,8 @@ impl fmt::Display for Reason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::AllHealthy { tolerance } => {
-                write!(f, "all members are healthy, {tolerance} may fail without an outage")
+                write!(f, "all members are healthy, and the cluster tolerates the failure of \
+                    {tolerance} of them")
             }
             Self::MemberFailed { member, state } => write!(f, "{member} is {state}"),
             Self::Grace { member, state, until } => {
@@ -386,7 +387,8 @@ impl fmt::Display for Reason {
             ),
             Self::SeveralClusters => f.write_str(
                 "the members form several clusters that all accept writes: stop all writers, keep \
-                 every data directory, decide which cluster is the right one",
+                 every data directory, and decide which of these clusters has the data that you \
+                 want to keep; this program does not choose one",
             ),
             Self::SameMember { member, other } => write!(
                 f,
@@ -420,10 +422,11 @@ impl fmt::Display for Reason {
             ),
             Self::UndeclaredMember { member, id: Some(id) } => write!(
                 f,
-                "member {member} is not in the topology (the members that this program was given): add \
-                 the member to the topology. Only if it is a leftover that no longer runs, run `etcdctl \
-                 member remove {id}`. That command needs a quorum; if there is no quorum, start that \
-                 member or the failed members, or restore all members from one snapshot"
+                "member {member} is in etcd's member list, but is not in the topology (the members \
+                 that this program was given): if it belongs to the cluster, add it to the members \
+                 that you give this program. Only if it is a leftover that no longer runs, run \
+                 `etcdctl member remove {id}`. That command needs a quorum; if there is no quorum, \
+                 start {member} or the failed members, or restore all members from one snapshot"
             ),
             Self::UndeclaredMember { member, id: None } => write!(
                 f,
@@ -471,7 +474,9 @@ impl fmt::Display for Reason {
                 "{member} was replaced {times} times within six hours and failed again: find the cause \
                  in its log, on its disk or on its node"
             ),
-            Self::AnotherJoins { member } => write!(f, "{member} is joining; repairs add only one member at a time"),
+            Self::AnotherJoins { member } => write!(f, "{member} is joining; repairs add only one \
+                member at a time, so this replacement cannot start while {member} is still \
+                joining"),
             Self::MakesWay { member, other } => {
                 write!(f, "{member} cannot be started, so {other} is repaired first")
             }
@@ -487,7 +492,8 @@ impl fmt::Display for Reason {
             ),
             Self::SpaceToFree { member, space } => {
                 let (size, in_use) = (bytes(space.size), bytes(space.in_use));
-                write!(f, "the database of {member} has {size}, of which {in_use} are in use")
+                write!(f, "the database of {member} takes {size} on disk, of which {in_use} are in \
+                    use; a defragmentation frees the rest")
             }
             Self::SpaceExhausted { member } => {
                 f.write_str("alarm NOSPACE")?;
@@ -500,7 +506,8 @@ impl fmt::Display for Reason {
             }
             Self::CorruptAlarmUnexplained => f.write_str(
                 "etcd has the alarm CORRUPT, but no member was found to have different data: \
-                 compare hashes again; if they agree, `etcdctl alarm disarm`",
+                 compare the members' hashes at one revision with `etcdctl endpoint hashkv`; if \
+                 they agree, run `etcdctl alarm disarm`",
             ),
             Self::ReadsFail { member } => write!(
                 f,
@@ -515,14 +522,16 @@ impl fmt::Display for Reason {
                  URL and the other members"
             ),
             Self::ObservationTooOld { at } => {
-                write!(f, "the members' status, read at {}, is too old to act on: probe the members \
-                    again", whole_seconds(*at))
+                write!(f, "the members' status, read at {}, is too old to act on; a running repair \
+                    reads it again by itself", whole_seconds(*at))
             }
             Self::StoresNotCompared => {
-                f.write_str("the members' data were not compared: compare the hashes of all members")
+                f.write_str("this step needs a hash comparison that confirms the members' data, \
+                    and there is none yet")
             }
             Self::NoFreshSnapshot => {
-                f.write_str("there is no verified snapshot from the last ten minutes: take a snapshot")
+                f.write_str("there is no verified snapshot from the last ten minutes; a running \
+                    repair takes one by itself")
             }
             Self::ClusterNotHealthy { state } => {
                 write!(f, "the cluster is {state}: repair it first")
@@ -536,7 +545,8 @@ impl fmt::Display for Reason {
                 whole_seconds(*since)
             ),
             Self::NoSuchMember { member } => write!(f, "there is no member {member}"),
-            Self::IsLeader { member } => write!(f, "{member} is the leader: move leadership to another member first"),
+            Self::IsLeader { member } => write!(f, "{member} is the leader; a running repair first \
+                moves leadership to another member by itself"),
             Self::QuotaTooSmall => f.write_str(
                 "alarm NOSPACE stays, because the current keys and values fill more than 90 % of \
                  the quota, or the quota is unknown: delete keys, or raise --quota-backend-bytes, \

@@ -76,7 +76,8 @@ impl Shelf {
         self.latest = None;
         for (_, path) in self.files(cluster).unwrap_or_default() {
             if let Err(error) = std::fs::remove_file(&path) {
-                tracing::warn!(path = %path.display(), %error, "an unencrypted snapshot could not be deleted");
+                tracing::warn!(path = %path.display(), %error, "an unencrypted snapshot of etcd is \
+                    no longer needed, but could not be deleted; delete the file by hand");
             }
         }
     }

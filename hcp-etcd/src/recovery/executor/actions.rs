@@ -181,7 +181,8 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
         let failed =
             |source| RecoveryError::Api { member: member.clone(), step: step.name(), source };
         let outdated = || {
-            let message = "the state of the cluster has changed, so this step is no longer safe";
+            let message = "the state of the cluster has changed, so this step is no longer safe; a \
+                running repair makes a new plan by itself";
             failed(ApiError::new(step.name(), member.clone(), ApiErrorKind::Replan, message))
         };
         let via = healthy_others(diagnosis, member).next().map(|m| m.name.clone());
@@ -273,7 +274,9 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
         let process = diagnosed.and_then(|m| m.process.as_ref());
         if let Some(ProcessObservation { data_id, .. }) = process {
             let contents = self.supervisor.compare(member, data_id, &file).await?;
-            info!(%member, contents = %serde_json::json!(contents), "the member's data was compared with a snapshot of the cluster");
+            info!(%member, contents = %serde_json::json!(contents), "the member's data was \
+                compared with a snapshot of the cluster; the result \"contained\" means that the \
+                snapshot has all of that data");
             self.shelf.note(data_id, contents, self.clock.now());
         }
         Ok(())
@@ -310,13 +313,15 @@ fn has_begun(member: &MemberName, step: &Step, turn: &Turn) -> bool {
 fn initial_cluster(turn: &Turn) -> Result<Vec<(MemberName, String)>, &'static str> {
     let membership = turn.diagnosis.membership.as_ref().filter(|m| m.proved);
     let membership = membership.ok_or(
-        "no quorum has confirmed the member list that the new member would join; try again",
+        "no quorum has confirmed the member list that the new member would join, so the member \
+         cannot be started yet",
     )?;
     let mut cluster = Vec::with_capacity(membership.members.len());
     for listed in &membership.members {
         let diagnosed = turn.diagnosis.members.iter().find(|m| m.id == Some(listed.id));
         let name =
-            diagnosed.ok_or("the member list has changed meanwhile; try again")?.name.clone();
+            diagnosed.ok_or("the member list has changed since the members were checked, so the \
+                member cannot be started yet")?.name.clone();
         cluster.extend(listed.peer_urls.iter().map(|url| (name.clone(), url.clone())));
     }
     Ok(cluster)

@@ -78,7 +78,8 @@ pub enum ReplacementError {
         data_dir: PathBuf,
     },
     /// Another process on this host is replacing a member of the same cluster.
-    #[error("another replacement uses {}; wait until that replacement has finished, or stop that process", directory.display())]
+    #[error("another replacement uses the directory {}: a second process is replacing a member; \
+        wait until that process has finished, or stop it", directory.display())]
     #[non_exhaustive]
     Busy {
         /// The directory of that replacement.

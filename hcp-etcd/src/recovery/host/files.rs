@@ -93,7 +93,8 @@ impl MemberFiles {
         if is_locked(&aside.join("snap/db"))? {
             fs::rename(&aside, &present)?;
             return Err(io::Error::other(
-                "etcd has started again; stop etcd and its supervisor, such as systemd or the kubelet",
+                "etcd has started again on the old data; stop etcd, and make sure that its \
+                 supervisor, such as systemd or the kubelet, does not restart it",
             ));
         }
         File::open(&self.data_dir)?.sync_all()?;

@@ -314,7 +314,9 @@ impl fmt::Display for HostReplacement {
         writeln!(f, "Replace {member} in {data_dir}, with the peer URL {peer_url}.")?;
         writeln!(f, "{diagnosis}\n{}", self.plan)?;
         if !self.is_on_this_host {
-            writeln!(f, "warning: this host does not have the address of {peer_url}")?;
+            writeln!(f, "warning: this host does not have the address of {peer_url}; check that \
+                you are on the right host, and that the other members can reach this host at that \
+                peer URL")?;
         }
         match &seat.entry {
             None => writeln!(f, "{member} is not in the member list, so no member is removed.")?,
@@ -327,7 +329,9 @@ impl fmt::Display for HostReplacement {
         for other in diagnosis.replaceable_members().filter(|other| other.name != *member) {
             writeln!(
                 f,
-                "warning: {} has failed too, so etcd may refuse the new member, and the data cannot be compared at the end; start that member, or also replace it on its host",
+                "warning: {} has failed too, so etcd may refuse the new member, and the final \
+                 check that all members have the same data cannot be made; start the other failed \
+                 member, or also replace it on its own host",
                 other.name
             )?;
         }
@@ -340,13 +344,14 @@ impl fmt::Display for HostReplacement {
         f.write_str(if self.has_old_data {
             "The old data stay in the data directory."
         } else {
-            "No old data were found: make sure that etcd uses this data directory, and has no --wal-dir that you have not named."
+            "No old data were found: make sure that etcd uses this data directory. If etcd runs \
+             with --wal-dir, you must name that directory for this replacement too."
         })?;
         write!(
             f,
-            "\nThe other members keep serving. Do not start etcd on this host until its new settings are \
-             shown.\nUntil the cluster is healthy, the directory {} holds an unencrypted snapshot of \
-             etcd.",
+            "\nThe other members keep serving. Do not start etcd on this host until the \
+             replacement shows you the new settings for etcd.\nUntil the cluster is healthy, the \
+             directory {} holds an unencrypted snapshot of etcd.",
             self.workspace.directory.display()
         )
     }
