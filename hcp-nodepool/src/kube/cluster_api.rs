@@ -132,7 +132,9 @@ impl ClusterApi {
         // HyperShift writes no `MachineDeployment` for such a pool.
         if is_in_place && (is_ours || has_strategy) {
             return refused(format!(
-                "HyperShift itself updates this InPlace pool; remove the annotations {STRATEGY} and {REPLICAS}, or use a Replace pool"
+                "HyperShift itself updates this InPlace pool, so this controller cannot roll it \
+                 out; remove the annotations {STRATEGY} and {REPLICAS} from the NodePool, or use a \
+                 Replace pool"
             ));
         } else if is_in_place {
             return Err(ControllerError::NotOurs);
@@ -148,10 +150,11 @@ impl ClusterApi {
         let kept = u32::try_from(spec["replicas"].as_u64().unwrap_or(1)).unwrap_or(u32::MAX);
         if is_ours && kept > 0 {
             return refused(format!(
-                "Cluster API keeps {kept} machines for {name}, although the NodePool has the annotation \
-                 {REPLICAS}, with which this controller creates the machines; if this controller has \
-                 created machines, set spec.replicas of the NodePool to 0 and scale with the annotation \
-                 {REPLICAS}; otherwise remove this annotation"
+                "Cluster API keeps {kept} machines for {name}, but the NodePool's annotation \
+                 {REPLICAS} tells this controller to create the machines, and only one of the two \
+                 may do so; if this controller has already created machines, set spec.replicas of \
+                 the NodePool to 0 and scale with the annotation {REPLICAS}; otherwise remove this \
+                 annotation"
             ));
         } else if !is_ours && !capi::is_on_delete(&object) {
             if !has_strategy {
@@ -183,9 +186,10 @@ impl ClusterApi {
         {
             // Machines without a node are deleted without a drain.
             return Err(ControllerError::Refused(format!(
-                "the hosted cluster has no node of any machine in {}; connect the controller to the \
-                 hosted cluster that these machines have joined, or delete the machines if their nodes \
-                 are gone",
+                "the hosted cluster has no node of any machine in the namespace {}, so the \
+                 controller may be connected to the wrong cluster; connect the controller to the \
+                 hosted cluster that these machines have joined, or delete the machines if their \
+                 nodes are gone",
                 self.namespace
             )));
         }
@@ -528,7 +532,9 @@ fn handover(pool: &NodePool) -> String {
 /// The error for a machine that the controller has created, if the pool has been given to Cluster API since.
 fn orphan(machine: &DynamicObject) -> ControllerError {
     ControllerError::Refused(format!(
-        "Cluster API would not replace machine {}, because no MachineSet owns it; set the annotation {REPLICAS} of the NodePool to the number of nodes again, or delete the machine",
+        "Cluster API would not replace machine {}, because this controller has created it and no \
+         MachineSet owns it; to let this controller manage the machine again, set the annotation \
+         {REPLICAS} of the NodePool to the number of nodes; otherwise delete the machine",
         machine.name_any()
     ))
 }

@@ -405,8 +405,9 @@ impl Controller {
         let strategy = Strategy::of(pool).map_err(|error| refused(&error))?;
         if machines.kept.is_some() && !strategy.update.only_deletes() {
             return Err(refused(
-                &"Cluster API, not this controller, creates the machines of this pool, so a rollout can \
-                    only delete them; use a rolling update with maxSurge 0",
+                &"Cluster API, not this controller, creates the machines of this pool, so a \
+                    rollout can only delete them, and cannot add extra machines; in the annotation \
+                    hcp-nodepool/strategy, use a rolling update with maxSurge 0",
             ));
         }
         let is_ours =
@@ -507,7 +508,9 @@ impl Controller {
             })?,
             (None, None) if pool.spec.auto_scaling.is_some() => {
                 return Err(ControllerError::Refused(format!(
-                    "NodePool {} is autoscaled, so its number of nodes is unknown; set the annotation {REPLICAS}, or spec.replicas",
+                    "NodePool {} is autoscaled, so this controller does not know how many nodes it \
+                     should have; set the annotation {REPLICAS} to that number, or replace \
+                     spec.autoScaling with spec.replicas",
                     pool.name_any()
                 )));
             }
@@ -567,8 +570,10 @@ impl Controller {
                         let among = if possible.len() > 1 { "one of " } else { "" };
                         let possible = rollout::few(&possible);
                         return Err(ControllerError::Refused(format!(
-                            "the node of machine {name} is unknown, and may be {among}{possible}; set \
-                             `status.nodeRef` of the machine, or delete the Node if its instance is gone"
+                            "the node of machine {name} is unknown, and may be {among}{possible}, \
+                             so the machine cannot be drained; set `status.nodeRef` of the machine \
+                             to its Node, or, if the machine's instance no longer exists, delete \
+                             its Node object"
                         )));
                     }
                     // The machine has not joined the cluster, so it has no pods.

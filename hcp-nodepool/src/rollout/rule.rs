@@ -270,31 +270,43 @@ impl Rule for RolloutRule {
             Self::Paused { .. } => "the rollout resumes when the pause ends",
             Self::WindowClosed { .. } => "wait, or change the maintenance windows",
             Self::NotReady { revision, .. } if revision == NEW => {
-                "repair and update the node, or abort the rollout"
+                "repair the node, and make sure that it runs the new version, or abort the \
+                 rollout"
             }
             Self::NotReady { .. } => {
                 "roll the NodePool back to the earlier release and configuration, or repair the node"
             }
             Self::DrainBlocked { ends: Some(end), .. } => {
                 return format!(
-                    "repair the unready replicas of these pods first; if there are none, run more replicas, correct their PodDisruptionBudgets, or resolve the eviction denial that is quoted; pods that are left at {end:.0} are terminated with the node, so save their data"
+                    "repair the unready replicas of these pods first; if there are none, run more \
+                     replicas, correct their PodDisruptionBudgets, or, if an eviction was denied, \
+                     fix the cause that the denial names; pods that are left at {end:.0} are \
+                     terminated with the node, so save their data"
                 )
                 .into();
             }
             Self::DrainBlocked { ends: None, .. } => {
-                "repair the unready replicas of these pods first; if there are none, run more replicas, correct their PodDisruptionBudgets, resolve the eviction denial that is quoted, or set a drain timeout (`nodeDrainTimeout`, `with_force_after`), for which 0 means no limit"
+                "repair the unready replicas of these pods first; if there are none, run more \
+                 replicas, correct their PodDisruptionBudgets, or, if an eviction was denied, fix \
+                 the cause that the denial names; to stop waiting for these pods after some time, \
+                 set a drain timeout above 0 (`nodeDrainTimeout` of a NodePool, or \
+                 `with_force_after` in code)"
             }
-            Self::DrainSlow { .. } => "look at the pods that do not terminate; if their node is dead, switch it off, and delete them with --force",
+            Self::DrainSlow { .. } => "check the finalizers and grace periods of the pods that do \
+                not terminate; if their node is dead, power the node off, and then delete the pods \
+                with --force",
             Self::DrainTimedOut { .. } => "check that these pods run elsewhere",
-            Self::Cordoned { .. } => "uncordon the node, or delete its machine",
+            Self::Cordoned { .. } => "if the cordon is no longer needed, uncordon the node; to \
+                give the node up instead, delete its machine",
             Self::TooManyBroken { .. } => {
                 "check the network between the nodes and the control plane"
             }
             Self::OldMachine { .. } => "delete the machine to get a new machine with the current settings",
             Self::NotAccepted { .. } => "if this lasts, correct the NodePool, or read the log of the HyperShift operator",
             Self::NoProgress { .. } => "check that Cluster API runs; if new machines fail one after the other, roll the NodePool back to the earlier release and configuration",
-            Self::DrainLimit { .. } => "wait, or raise the limits on concurrent drains; a drain in a \
-                paused pool counts towards the limits until you uncordon the node",
+            Self::DrainLimit { .. } => "wait, or raise the strategy's limits on concurrent drains, \
+                `maxDrains` and `maxDrainsPerZone`; a drain in a paused pool counts towards the \
+                limits until you uncordon its node",
             Self::WaitsFor { state: FOR_A_PERSON, .. } => "delete the node's Machine when you want the \
                 node replaced, or set `update: {rolling: {maxSurge: 0, maxUnavailable: 1}}` in the \
                 annotation hcp-nodepool/strategy",
@@ -325,12 +337,13 @@ impl Rule for RolloutRule {
             Self::WorkloadDown { is_awaited: true, .. } => "if this lasts, repair the workload, or exempt it with `with_exempt_pods`; no further node is drained until then",
             Self::WorkloadDown { .. } => "check the workload; the rollout does not wait for it, because it has no PodDisruptionBudget",
             Self::WorkloadUnchecked { .. } => "check that the workload was scaled down on purpose; with the permission `get` for Deployments, StatefulSets and ReplicaSets, the rollout reads their replica counts itself",
-            Self::GateClosed { .. } => "the gate is a check that guards each drain: fix what it reports, \
-                and the drain resumes; if the drain itself makes the gate's check fail, use \
-                `Gate::only_before_cordon`; if the gate waits for the cordon, use \
-                `Gate::only_after_drain`",
-            Self::GateUnanswered { .. } => "after the node's update, check that the server which the \
-                gate asks (such as Prometheus) runs again; the next node is cordoned only when the gate answers",
+            Self::GateClosed { .. } => "the gate is a check that guards each drain: fix what it \
+                reports, and the drain resumes; if the drain itself makes the gate's check fail, \
+                use `Gate::only_before_cordon`; if the check can pass only after the node is \
+                cordoned, use `Gate::only_after_drain`",
+            Self::GateUnanswered { .. } => "after the node's update, check that this server (such \
+                as Prometheus) runs again; the next node is not cordoned until the server answers \
+                the gate's check",
             Self::LastReadyPod { .. } => "wait; to make the drain wait without a timeout, give the \
                 workload a PodDisruptionBudget; to evict the pod at once, use `with_exempt_pods`",
             Self::OtherRollout { .. } => "wait, or abort the other rollout; do not uncordon the node, which may be rebooting",

@@ -45,11 +45,15 @@ fn strategy() -> Schema {
         "properties": {
             "update": update(),
             "soak": duration("The time for which a node must be ready before the next node is drained."),
-            "deadline": duration("The time in which a node must be ready. The default is 30m."),
-            "repairAfter": optional(duration("The time after which a dead node is replaced.")),
+            "deadline": duration("The time within which a new or updated node must become ready. \
+                If a node is late, the rollout stops and reports the node. The default is 30m."),
+            "repairAfter": optional(duration("How long a node may stay not ready before it is \
+                replaced. Null, the default, turns this automatic repair off.")),
             "maxUnhealthy": optional(amount().into()),
-            "maxDrains": optional(count("The number of drains at the same time.")),
-            "maxDrainsPerZone": optional(count("The number of drains at the same time in each zone.")),
+            "maxDrains": optional(count("The maximum number of nodes that are drained at the same \
+                time, other pools included. The default is no limit.")),
+            "maxDrainsPerZone": optional(count("The maximum number of nodes in each zone that are \
+                drained at the same time, other pools included. The default is no limit.")),
             "windows": { "type": "array", "items": window() },
         },
     })
@@ -82,7 +86,8 @@ fn update() -> Schema {
 
 fn amount() -> Schema {
     json_schema!({
-        "description": "A number of nodes, or a percentage such as 25%.",
+        "description": "A number of nodes, or a percentage such as 25%. As maxUnhealthy, it is the \
+            number of nodes that may be down without stopping automatic repairs.",
         "x-kubernetes-int-or-string": true,
         "minimum": 0,
         "maximum": i32::MAX,

@@ -236,8 +236,9 @@ impl Strategy {
                     return Err(StrategyError::new(
                         pool,
                         STARTUP_TIMEOUT,
-                        &"the timeout must be above 0, because new machines need a deadline; write \
-                          a long startup timeout, such as 24h",
+                        &"the timeout must be above 0, because this controller needs a deadline \
+                            for new machines to become ready; instead of turning the timeout off, \
+                            write a long startup timeout, such as 24h",
                     ));
                 }
                 startup.unwrap_or(strategy.deadline)

@@ -263,7 +263,8 @@ impl Decision {
         };
         let mut outcome = DrainOutcome::of(&DrainStatus::Draining(drain.clone()), Some(drain), now);
         if drain.is_over() {
-            "no pod has to be evicted, but the drain has not begun"
+            "no pod has to be evicted, but the node does not count as drained, because the drain \
+             has not begun"
                 .clone_into(&mut outcome.message);
         }
         outcome
