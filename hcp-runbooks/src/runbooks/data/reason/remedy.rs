@@ -136,7 +136,10 @@ impl fmt::Display for Remedy {
             Self::SaveAndGiveUpSource => {
                 write!(f, "save what you need from etcd on the source, then {GIVE_UP_SOURCE}")
             }
-            Self::FinishUndoOrGiveUpSource => write!(f, "finish the undo; or {GIVE_UP_SOURCE}"),
+            Self::FinishUndoOrGiveUpSource => write!(
+                f,
+                "finish the undo, which returns the cluster to the source; or {GIVE_UP_SOURCE}"
+            ),
             Self::WriteReleaseBack(images) => {
                 write!(f, "set {images} in the spec again, and upgrade after the move")
             }
@@ -152,8 +155,8 @@ impl fmt::Display for Remedy {
             ),
             Self::RestoreTrial(backup) => write!(
                 f,
-                "delete the Lease hcp-runbook on the source, restore {backup} there, and only then \
-                 start and unpause the cluster: {BY_HAND}"
+                "delete the Lease hcp-runbook on the source, restore the backup that this move has \
+                 taken ({backup}) there, and only then start and unpause the cluster: {BY_HAND}"
             ),
             Self::RestoreOnDestination => f.write_str(
                 "delete the Lease hcp-runbook on the destination, restore the newest backup \
@@ -184,9 +187,11 @@ impl fmt::Display for Remedy {
             Self::UndoRestore => {
                 f.write_str("undo that restore, and plan again if you still need a restore")
             }
-            Self::CloseRestore => {
-                write!(f, "unpause the cluster and run again to finish that restore, or {ANEW}")
-            }
+            Self::CloseRestore => write!(
+                f,
+                "unpause the cluster and run again, which ends that restore without resuming it, \
+                 and keeps the current data; or {ANEW}"
+            ),
         }
     }
 }

@@ -43,7 +43,9 @@ reasons! {
     CopyDenied { answer: String } = "copy-denied" {
         place: "the destination",
         problem: "the destination management cluster denies a dry run of the cluster's objects: {answer}",
-        remedy: "change that policy on the destination, unless it only asks for Secrets that this operation copies there anyway",
+        remedy: "change the policy on the destination that denies them; you can ignore this \
+            warning if the policy only complains about missing Secrets that this operation copies \
+            there anyway",
     }
     OriginUnproven = "origin-unproven" {
         place: "the store",
@@ -53,11 +55,11 @@ reasons! {
     }
     AdmissionUnproven { name: String, answer: String } = "admission-unproven" {
         place: "{namespace}/{name}",
-        problem: "a dry-run creation of a pod of {name} has failed, so its pods may not start \
-            again after a stop, although admission may treat the pod's controller differently: \
-            {answer}",
-        remedy: "check whether the API server also denies the pod when its controller creates it; \
-            or plan as a user who may impersonate the service accounts of kube-system",
+        problem: "the pods of {name} may not start again after a stop, because a dry-run creation \
+            of such a pod has failed: {answer}",
+        remedy: "admission can depend on the user, so check whether the API server also denies the \
+            pod when its controller creates it; this program makes that check itself if you may \
+            impersonate the service accounts of kube-system",
     }
     TooFewNodes { found: usize, members: usize } = "too-few-nodes" {
         place: "the nodes of the destination",
@@ -82,7 +84,8 @@ reasons! {
     MachinesOutdated { machines: String } = "machines-outdated" {
         place: "the store",
         problem: "the restored data have no ready Node for {machines}, so the recovery may wait for ever",
-        remedy: "when the other nodes have sent a heartbeat, continue without the missing nodes",
+        remedy: "when the other nodes have sent a heartbeat, continue without the missing nodes; \
+            the step that waits for the nodes says how",
     }
     NoOidcBucket = "no-oidc-bucket" {
         place: "Deployment hypershift/operator on the destination",
@@ -136,7 +139,8 @@ reasons! {
     }
     NodesNewer { nodes: String, remedy: &'static str } = "nodes-newer" {
         place: "the hosted cluster {cluster}",
-        problem: "the backup has no ready Node for the machines of {nodes}",
+        problem: "the backup has no ready Node object for these nodes, whose machines exist now: \
+            {nodes}",
         remedy: "{remedy}",
     }
     MemberLeft { member: String, cause: String } = "member-left" {
@@ -154,8 +158,9 @@ reasons! {
     }
     RoomContested { pods: String } = "room-contested" {
         place: "the nodes of the management cluster",
-        problem: "nodes are full, and these pods may take the place of the stopped control-plane pods: {pods}",
-        remedy: "add a node first",
+        problem: "nodes of the management cluster are full, and these pending pods may take the \
+            room of the stopped control-plane pods, which then could not start again: {pods}",
+        remedy: "add a node to the management cluster first",
     }
     QuotaOverdrawn { quota: String, resource: String } = "quota-overdrawn" {
         place: "ResourceQuota {namespace}/{quota}",
@@ -194,7 +199,9 @@ reasons! {
     }
     ImageFollows { image: String } = "image-follows-mirror" {
         place: "StatefulSet {namespace}/etcd on the destination",
-        problem: "the source and the destination use different registry mirrors, so etcd pulls {image}, unless you map the image to another mirror",
+        problem: "the source and the destination use different registry mirrors, so etcd on the \
+            destination will pull its image as {image}; if the destination cannot pull that image, \
+            map it to another mirror",
         next: [MapImage],
     }
     DnsRestart = "dns-restart" {

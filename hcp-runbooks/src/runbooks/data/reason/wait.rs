@@ -34,7 +34,8 @@ reasons! {
     }
     SlowAnswers = "slow-answers" {
         place: "Namespace {namespace}",
-        problem: "a Kubernetes API or etcd answers slowly, or not at all",
+        problem: "a Kubernetes API or etcd answers slowly, or not at all; this program retries \
+            until the step reaches its time limit",
     }
     ChangeReverted { side: Side, change: String } = "change-reverted" {
         place: "Namespace {namespace} on the {side}",
@@ -46,7 +47,7 @@ reasons! {
     // Operators
     PauseUnconfirmed { side: Side, gaps: String } = "pause-unconfirmed" {
         place: "HostedCluster {cluster} on the {side}",
-        problem: "waiting for the operators",
+        problem: "waiting for the operators to confirm the pause",
         details: "{gaps}",
     }
     // The operators have not confirmed the end of the pause.
@@ -94,13 +95,14 @@ reasons! {
     AddressesCannotFollow { cause: String } = "addresses-cannot-follow" {
         place: "HostedCluster {cluster} on the destination",
         problem: "the routes of the source cannot be deleted yet: {cause}",
-        remedy: "if the problem concerns external DNS, correct its setup or your permission to \
-            read its Deployment; or confirm that you will point DNS at the destination yourself",
+        remedy: "correct this problem if you can, or else confirm that you will point DNS at the \
+            destination yourself",
         next: [MoveAddressesByHand],
     }
     AddonMustPass = "addon-must-pass" {
         place: "the hub cluster of the multicluster engine (MCE) or of ACM",
-        problem: "the ManagedCluster keeps its deletion protection for a minute, so that the multicluster engine (MCE) does not delete it",
+        problem: "waiting a minute before the deletion protection of the ManagedCluster is \
+            removed, so that the multicluster engine (MCE) does not delete the ManagedCluster",
     }
     GoingBack { cause: String } = "going-back" {
         place: "HostedCluster {cluster} on the destination",
@@ -119,8 +121,9 @@ reasons! {
     }
     PodsDoNotEnd { side: Side, pods: String } = "pods-do-not-end" {
         place: "Namespace {namespace} on the {side}",
-        problem: "{pods} must terminate",
-        remedy: "if a node is dead, switch it off, and delete its pod with --force",
+        problem: "{pods} must terminate before the operation can continue",
+        remedy: "if the node of such a pod is dead, switch the node off, and then delete the pod \
+            with --force",
     }
     NodeMustBeOff { side: Side, node: String, pods: String } = "node-must-be-off" {
         place: "Node {node} on the {side}",
@@ -163,8 +166,8 @@ reasons! {
     }
     StepGivenUp { cause: String } = "step-given-up" {
         place: "StatefulSet {namespace}/etcd",
-        problem: "unpacking the backup in advance was abandoned, because {cause}; the pods of etcd \
-            will unpack the backup themselves",
+        problem: "unpacking the backup in advance was abandoned, because {cause}; the operation \
+            continues, and the pods of etcd will unpack the backup themselves",
     }
     CertificatesMissing = "certificates-missing" {
         place: "the Secrets in {namespace}",
@@ -193,19 +196,20 @@ reasons! {
         place: "Deployment {namespace}/{name} on the destination",
         problem: "Deployment {name} is missing or stopped on the destination",
         remedy: "look at the log of control-plane-operator there; if no operator creates {name}, \
-            create it there yourself, or delete it on the source",
+            create that Deployment on the destination yourself; if the cluster does not need it, \
+            delete it on the source, so that the move stops waiting for it",
     }
 
     // etcd
     MemberSilent { side: Side, member: String, table: String } = "member-silent" {
         place: "Pod {namespace}/{member} on the {side}",
-        problem: "{member} does not answer this program, so the restored data of the etcd members \
-            cannot be compared",
+        problem: "{member} does not answer this program yet, so the restored data of the etcd \
+            members cannot be compared until it does",
         details: "{table}",
     }
     StoresDiffer { side: Side, table: String } = "stores-differ" {
         place: "StatefulSet {namespace}/etcd on the {side}",
-        problem: "the etcd members do not hold the same restored data",
+        problem: "the etcd members do not all hold the same restored data yet",
         details: "{table}",
     }
     AlarmInBackup { side: Side } = "alarm-in-backup" {
@@ -256,7 +260,8 @@ reasons! {
     // Nodes
     NodesUncounted { side: Side, pool: String, condition: String } = "nodes-uncounted" {
         place: "NodePool {pool} on the {side}",
-        problem: "NodePool {pool} reports no nodes while {condition}",
+        problem: "NodePool {pool} reports no nodes while {condition}; if this lasts, correct the \
+            problem that this condition of the NodePool reports",
     }
     NodesMissing { side: Side, pool: String, ready: i64, wanted: i64 } = "nodes-missing" {
         place: "NodePool {pool} on the {side}",

@@ -67,7 +67,9 @@ subject! {
         place: "PersistentVolumeClaim {namespace}/{claim} on the {side}",
         problem: "PersistentVolumeClaim {claim} is being deleted, so a stop of etcd would destroy \
             its data",
-        remedy: "take a backup if etcd still answers, then delete the pod that uses the claim",
+        remedy: "take a backup if etcd still answers; then let the deletion finish: delete the pod \
+            that uses the claim, which destroys that member's data unless its volume has the \
+            reclaim policy Retain",
     }
     SmallVolume { side: Side, claim: String, capacity: u64, free: u64, needed: u64, remedy: Remedy }
     = "small-volume" {
@@ -129,9 +131,9 @@ subject! {
         place: "HostedCluster {cluster}",
         problem: "the restore cannot pause the cluster: {cause}",
         remedy: "a restore must set its own pause (spec.pausedUntil) on the HostedCluster and its \
-            NodePools; if somebody else has paused one of these objects, have that pause ended \
-            just before you repeat the restore; otherwise, check whether the object is being \
-            deleted or has an invalid annotation hcp-core/pause",
+            NodePools; if the cause is somebody else's pause, ask its owner to end it, and repeat \
+            the restore right afterwards; for any other cause, check whether the HostedCluster or \
+            NodePool is being deleted or has an invalid annotation hcp-core/pause",
         next: [Unpause],
     }
     SignerReplaced = "etcd-signer-replaced" {
@@ -176,8 +178,8 @@ subject! {
         place: "{object} on the {side}",
         problem: "somebody has removed the pause (spec.pausedUntil) of {object}, so the API was \
             not stopped; the field managers of its spec are: {managers}",
-        remedy: "keep that tool or policy from resetting spec.pausedUntil, and run again; or undo \
-            the operation",
+        remedy: "find the field manager or the policy that resets spec.pausedUntil, keep it from \
+            doing so, and run again; or undo the operation",
         next: [Undo],
     }
 }

@@ -80,16 +80,17 @@ subject! {
     AddressesStay { cause: String } = "addresses-stay" {
         place: "HostedCluster {cluster} on the source",
         problem: "nodes and users would not find {cluster} after the move: {cause}",
-        remedy: "if the problem concerns external DNS, correct its setup or your permission to \
-            read its Deployment; or confirm that you will point DNS at the destination yourself",
+        remedy: "correct this problem if you can, or else confirm that you will point DNS at the \
+            destination yourself",
         next: [MoveAddressesByHand],
     }
     DestinationRefuses { problem: String } = "destination-refuses" {
         place: "the HyperShift operator on the destination",
-        problem: "the operator of the destination would not start {cluster}: {problem}; the \
-            cluster's API was not stopped for this test",
-        remedy: "repair the cause and try again, or undo the move; if the problem concerns only \
-            the paused test copy of the HostedCluster (hcp-trial-…), skip that test (the trial)",
+        problem: "a test with a paused copy of the HostedCluster (hcp-trial-…) shows that the \
+            operator of the destination would not start {cluster}: {problem}; the cluster's API \
+            was not stopped for this test",
+        remedy: "repair the cause and try again, or undo the move; if the problem affects only the \
+            copy, and would not affect the real cluster, skip this test (the trial)",
         next: [Undo, SkipTrial],
     }
     ReleaseInstalling = "release-installing" {
@@ -179,7 +180,8 @@ subject! {
     }
     RootNameTaken { object: String } = "root-name-taken" {
         place: "{object} on the destination",
-        problem: "the destination has another {object}",
+        problem: "the destination has another {object}, which would conflict with the \
+            HostedCluster or the NodePools of {cluster}",
         remedy: "choose another destination",
     }
     NamespaceTaken = "namespace-taken" {
@@ -218,10 +220,11 @@ subject! {
     }
     NestedCluster { side: Side, name: String } = "nested-cluster" {
         place: "HostedCluster {namespace}/{name} on the {side}",
-        problem: "the move would delete namespace {namespace}, which contains HostedCluster {name}",
-        remedy: "do not delete that HostedCluster, because its operator would delete what the \
-            running cluster needs; if it is a twin (a second cluster with the same infraID), \
-            remove it with a clean-up of the source, or else {BY_HAND}",
+        problem: "this operation would delete namespace {namespace}, which contains HostedCluster \
+            {name}",
+        remedy: "do not delete that HostedCluster by hand, because its operator would delete what \
+            the running cluster needs; if it is a twin (a second cluster with the same infraID), \
+            remove it with the clean-up operation; otherwise, {BY_HAND}",
         next: [CleanUp],
     }
 }

@@ -8,15 +8,17 @@ subject! {
     // During a move
     PlanOutdated = "plan-outdated" {
         place: "HostedCluster {cluster} on the source",
-        problem: "the release or the encryption of {cluster} has changed since the plan",
-        remedy: "plan again",
+        problem: "the release or the secret encryption of {cluster} has changed since the move was \
+            planned",
+        remedy: "repeat the command to plan again with the current settings",
         next: [Wait],
     }
     NoLongerMovable = "no-longer-movable" {
         place: "HostedCluster {cluster} on the source",
         problem: "{cluster} or one of the management clusters has changed since the move began, \
-            and the checks before the stop of its API no longer pass",
-        remedy: "undo the move first",
+            and the checks that the move repeats before it stops the cluster's API no longer pass",
+        remedy: "undo the move first; then remove the other obstacles in this list, and begin a \
+            new move",
         next: [Undo],
     }
     ObjectDiffers { side: Side, change: Change, object: String, remedy: Remedy }
@@ -43,8 +45,8 @@ subject! {
         place: "StatefulSet {namespace}/etcd on the source",
         problem: "the volumes of etcd on the destination would have a size of only {size}, and the \
             backup needs {needed} MB",
-        remedy: "if the move or recovery has begun, undo it; then compact and defragment etcd, or \
-            choose a smaller backup",
+        remedy: "if the move or recovery has begun, undo it; then, for a move, compact and \
+            defragment etcd on the source; for a recovery, choose a smaller backup",
     }
     FieldsDropped { object: String, answer: String } = "fields-dropped" {
         place: "{object} on the destination",
@@ -124,8 +126,10 @@ subject! {
     }
     SavedRootDamaged { map: String, key: String, error: String } = "saved-root-damaged" {
         place: "ConfigMap {namespace}/{map} on the destination",
-        problem: "{key} in ConfigMap {namespace}/{map} on the destination is damaged ({error})",
-        remedy: "repair or remove this key",
+        problem: "the copy of a HostedCluster or NodePool that an undo has saved under the key \
+            {key} in ConfigMap {namespace}/{map} on the destination is damaged ({error})",
+        remedy: "correct the JSON under that key, or remove the key from the ConfigMap, which \
+            discards the saved copy",
     }
 
     UserVolumes { side: Side, count: usize, claim: String } = "user-volumes" {
@@ -189,7 +193,7 @@ subject! {
     }
     BackupUnreadable { backup: String, error: String } = "backup-unreadable" {
         place: "the store",
-        problem: "the undo needs the backup {backup}, which is unreadable ({error}), and the undo \
+        problem: "a backup that the undo needs ({backup}) is unreadable ({error}), and the undo \
             cannot replace it with a new backup of etcd on the destination",
         remedy: "repair the store or etcd on the destination, and undo again; only if both are \
             lost, {GIVE_UP}",

@@ -141,8 +141,9 @@ subject! {
     }
     MachinesGone { machines: String } = "machines-gone" {
         place: "Namespace {namespace} on the destination",
-        problem: "somebody has deleted {machines}, so the NodePools would create new machines",
-        remedy: "if you want new machines, continue without the old nodes",
+        problem: "somebody has deleted {machines}, so the NodePools would create new machines as \
+            replacements",
+        remedy: "to accept these replacements, continue without the missing nodes",
         next: [LeaveSilentNodes],
     }
 

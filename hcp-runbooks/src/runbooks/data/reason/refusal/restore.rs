@@ -23,7 +23,8 @@ subject! {
     BranchInDoubt { cause: String } = "branch-in-doubt" {
         place: "the store",
         problem: "{cause}",
-        remedy: "choose a backup of the production cluster by its id",
+        remedy: "for this operation, it is enough to name a backup of the production cluster by \
+            its id",
         next: [NameBackup],
     }
     NoBackup = "no-backup" {
@@ -47,16 +48,16 @@ subject! {
     }
     NewestBackupLacksData { fuller: String, newest: String } = "newest-backup-lacks-data" {
         place: "the store",
-        problem: "etcd has lost data, or has gone back to older data, after the backup of \
-            {fuller}; the newest backup is {newest}",
+        problem: "etcd has lost data, or has gone back to older data, between an earlier backup \
+            ({fuller}) and the newest backup ({newest})",
         remedy: "choose a backup by its id: the earlier backup to get the lost data back, or the \
             newest backup if the loss was intended",
         next: [NameBackup],
     }
     NewestBackupUndone { older: String, newest: String } = "newest-backup-undone" {
         place: "the store",
-        problem: "etcd has gone back to the data of {older}, as after an undone restore; the \
-            newest backup, {newest}, has other data",
+        problem: "etcd has gone back to the data of an earlier backup ({older}), as happens when a \
+            restore is undone; the newest backup ({newest}) has other data",
         remedy: "choose a backup by its id: the earlier backup for the data that etcd has gone \
             back to, or the newest backup for the other data",
         next: [NameBackup],
@@ -82,9 +83,9 @@ subject! {
     }
     NoReplicas { name: &'static str } = "no-replicas" {
         place: "{namespace}/{name}",
-        problem: "{name} in {namespace} has no replicas, so it is unknown how many replicas to \
-            start after the restore",
-        remedy: "scale that workload up first",
+        problem: "{name} in {namespace} is missing or has no replicas, so it is unknown how many \
+            replicas to start after the restore",
+        remedy: "first make sure that {name} exists, and scale it to its normal number of replicas",
     }
     RestoreUnfinished { backup: String } = "restore-unfinished" {
         place: "Lease {namespace}/hcp-runbook",
@@ -108,8 +109,8 @@ subject! {
     // During a restore and its undo
     RestoreReplaced = "restore-replaced" {
         place: "Lease {namespace}/hcp-runbook",
-        problem: "another restore has replaced this restore",
-        remedy: "plan again to see the other restore",
+        problem: "another restore has replaced this restore, so this one cannot continue",
+        remedy: "to see the other restore, repeat the command as a dry run",
     }
     RestoreBeingUndone = "restore-being-undone" {
         place: "Lease {namespace}/hcp-runbook",
@@ -133,16 +134,17 @@ subject! {
     }
     RestoreOutdated { since: Timestamp, remedy: Remedy } = "restore-outdated" {
         place: "Lease {namespace}/hcp-runbook",
-        problem: "this restore was planned at {since:.0}, and the cluster has served requests or \
-            was backed up since",
+        problem: "an unfinished restore was planned at {since:.0}, and the cluster has served \
+            requests or was backed up since then, so resuming that restore could discard newer \
+            data",
         remedy: "{remedy}",
         next: remedy.actions(),
     }
     RestoreClosed { run: &'static str, since: Timestamp } = "restore-closed" {
         place: "Lease {namespace}/hcp-runbook",
-        problem: "{run} of {since:.0} was left unfinished, and the cluster has been in use since \
-            then, so that operation has now been ended instead of resumed",
-        remedy: "for a new restore, plan again",
+        problem: "{run} that began at {since:.0} was left unfinished, and the cluster has been in \
+            use since then, so that operation has now been ended instead of resumed",
+        remedy: "no new restore has begun; if you still need a restore, start a new one",
     }
     ReplacementHasNoUndo = "replacement-has-no-undo" {
         place: "Lease {namespace}/hcp-runbook",

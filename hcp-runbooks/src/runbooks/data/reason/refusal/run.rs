@@ -8,15 +8,17 @@ subject! {
     // Arguments
     NotPem = "not-pem" {
         place: "the certificate authority of the backup store",
-        problem: "the certificate authority has no line -----BEGIN; it must be the text of a \
-            certificate in PEM, not the name of its file",
-        remedy: "give the text of the certificate; convert a certificate in another format to PEM",
+        problem: "the CA certificate that was given for the backup store is not in PEM format: it \
+            has no line that starts with -----BEGIN",
+        remedy: "convert the certificate to PEM; a program that calls the library must pass the \
+            text of the certificate, not the name of its file",
         next: [GiveStoreCa],
     }
     UnknownPool { pool: String, known: String } = "unknown-pool" {
         place: "the expected nodes",
         problem: "{cluster} has no NodePool {pool}",
-        remedy: "expect nodes only for {known}",
+        remedy: "give an expected number of nodes only for the NodePools that the cluster has: \
+            {known}",
         next: [ExpectNodes],
     }
     BundleFailed { directory: String, program: String, error: String } = "bundle-failed" {
@@ -35,13 +37,15 @@ subject! {
     AnotherRun = "another-run" {
         place: "Lease {namespace}/hcp-runbook",
         problem: "another restore, move or recovery has begun in {namespace}",
-        remedy: "plan again to see which restore, move or recovery has begun, and wait until it has ended",
+        remedy: "wait until that operation has ended; to learn more about it, repeat the command \
+            as a dry run",
         next: [Wait],
     }
     RunEnded = "run-ended" {
         place: "Lease {namespace}/hcp-runbook",
-        problem: "this restore, move or recovery in {namespace} has ended since it was planned",
-        remedy: "plan again to see the state of the cluster",
+        problem: "the restore, move or recovery in {namespace} that was about to be run or resumed \
+            has ended since it was planned",
+        remedy: "to see the state of the cluster, plan again: repeat the command as a dry run",
     }
     JournalGone = "journal-gone" {
         place: "Lease {namespace}/hcp-runbook",
@@ -50,8 +54,9 @@ subject! {
     }
     JournalLeft { error: String } = "journal-left" {
         place: "Lease {namespace}/hcp-runbook",
-        problem: "the operation is complete, so do not run it again",
-        remedy: "delete Lease {namespace}/hcp-runbook if it still exists ({error})",
+        problem: "the operation is complete, so do not run it again; only the request to delete \
+            the Lease with its saved progress has failed ({error})",
+        remedy: "delete Lease {namespace}/hcp-runbook if it still exists",
     }
     OtherFormat = "other-format" {
         place: "Lease {namespace}/hcp-runbook",
@@ -63,7 +68,8 @@ subject! {
         place: "Lease {namespace}/hcp-runbook",
         problem: "Lease {namespace}/hcp-runbook records an unfinished operation of another kind (a \
             move, a restore or a recovery)",
-        remedy: "finish or undo that operation with the program that began it, or {BY_HAND}",
+        remedy: "finish or undo that operation with the command and the program that began it, \
+            or {BY_HAND}",
     }
     NothingToUndo { runbook: &'static str } = "nothing-to-undo" {
         place: "Lease {namespace}/hcp-runbook",
@@ -74,7 +80,7 @@ subject! {
         place: "HostedCluster {cluster}",
         problem: "a safety check could not be made: {cause}",
         remedy: "check the connection and the permissions for the request that has failed, and \
-            plan again",
+            then repeat the command",
         next: [Wait],
     }
 
@@ -93,8 +99,8 @@ subject! {
     ResultUnknown { key: String, lease: String, begun: Timestamp } = "result-unknown" {
         place: "Lease {lease}",
         problem: "the operation with the idempotency key {key:?} began at {begun:.0}, and has \
-            ended without a result: it was closed or replaced, or somebody has deleted its saved \
-            progress (journal)",
+            ended without a result: it was ended before it had finished, or another operation has \
+            replaced it, or somebody has deleted its saved progress (journal)",
         remedy: "look at the cluster, and use another idempotency key if you need a new run",
     }
     KeyUnreadable { lease: String } = "key-unreadable" {
