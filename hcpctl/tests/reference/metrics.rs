@@ -1,6 +1,8 @@
 //! Makes `docs/REFERENCE-METRICS.md` from the calls that register the metrics. A registry cannot
 //! tell, because it leaves out each family without a series.
 
+use std::mem::take;
+
 use regex::Regex;
 
 use super::{assert_current, row, source, table};
@@ -74,6 +76,8 @@ fn protector_metrics() -> String {
 /// variables `name` and `help`.
 fn registered(source: &str, prefix: &str) -> Vec<Metric> {
     let source = source.split("#[cfg(test)]").next().unwrap();
+    // Join the lines of wrapped texts.
+    let source = &*Regex::new(r"\\\n *").unwrap().replace_all(source, "");
     let call = r#"\.(?:register|register_with_unit|encode_descriptor)\(\s*(?:"(\w+)"|name),\s*(?:"(.*)"|help),"#;
     let mut metrics: Vec<Metric> = Vec::new();
     let mut name = String::new();
@@ -95,11 +99,13 @@ fn registered(source: &str, prefix: &str) -> Vec<Metric> {
             let unit = first(r"(?:Unit::|, )(Seconds|Bytes|seconds)[,(]", statement);
             let unit = unit.map(|unit| format!("_{}", unit.to_lowercase())).unwrap_or_default();
             let name = call.get(1).map_or(&*name, |name| name.as_str());
+            let help = call.get(2).map_or_else(|| take(&mut help), |help| help.as_str().to_owned());
+            assert!(!help.is_empty(), "the help of {name} was not found in the source");
             metrics.push(Metric {
                 name: format!("{prefix}_{name}{unit}{end}"),
                 kind,
                 labels: labels_of(&rust, source),
-                help: call.get(2).map_or(&*help, |help| help.as_str()).to_owned(),
+                help,
             });
         }
         // A collector names its labels in pairs, after the descriptor.
