@@ -13,8 +13,7 @@ use crate::conditions::names::reasons::SECRET_NOT_FOUND;
 pub(super) const RISKS: [&str; 3] = [ETCD_AVAILABLE, "ValidAWSKMSConfig", "ValidAzureKMSConfig"];
 
 pub(super) const WAIT_FOR_ETCD: &str = "wait until etcd is repaired, then take a backup";
-const RESTORE_OIDC: &str =
-    "restore the cluster's OIDC documents and its identity provider in the cloud account; the \
+const RESTORE_OIDC: &str = "restore the cluster's OIDC documents and its identity provider in the cloud account; the \
      cluster's operators need them to log in to the cloud";
 
 /// Returns the severity of a condition for an upgrade, and the remedy, or `None` if the condition shows no problem.

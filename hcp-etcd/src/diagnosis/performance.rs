@@ -117,8 +117,11 @@ pub(crate) fn slow_mean(increase: Counters) -> Option<u64> {
 impl fmt::Display for Performance {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (member, mean) in &self.slow_syncs {
-            writeln!(f, "{member} has a slow disk: a sync takes {mean} ms on average; etcd needs \
-                10 ms or less")?;
+            writeln!(
+                f,
+                "{member} has a slow disk: a sync takes {mean} ms on average; etcd needs \
+                10 ms or less"
+            )?;
         }
         if let Some(Elections { count, seconds }) = self.elections {
             writeln!(

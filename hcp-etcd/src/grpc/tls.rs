@@ -69,7 +69,7 @@ pub enum TlsError {
     },
     /// The key does not belong to the certificate.
     #[error(
-        "the client key {key} does not belong to the client certificate {certificate}; give the key it was issued for"
+        "the client key {key} does not belong to the client certificate {certificate}; use the private key for which that certificate was issued"
     )]
     KeyMismatch {
         /// The certificate's file, or "given as text".

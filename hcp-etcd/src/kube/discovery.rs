@@ -211,8 +211,14 @@ impl HostedEtcd {
 
     async fn set_in(client: &KubeClient, namespace: &str) -> Result<StatefulSet, KubeError> {
         let sets: Api<StatefulSet> = Api::namespaced(client.clone(), namespace);
-        answer(format!("get StatefulSet {namespace}/etcd, which is expected in a hosted cluster's \
-            control-plane namespace, such as clusters-prod"), sets.get(ETCD)).await
+        answer(
+            format!(
+                "get StatefulSet {namespace}/etcd, which is expected in a hosted cluster's \
+            control-plane namespace, such as clusters-prod"
+            ),
+            sets.get(ETCD),
+        )
+        .await
     }
 
     async fn of_set(client: &KubeClient, set: &StatefulSet) -> Result<Self, KubeError> {

@@ -42,9 +42,12 @@ impl<'a> Layout<'a> {
             _ => ETCD,
         });
         let found = pod.containers.iter().find(|container| container.name == name);
-        let container = found
-            .ok_or_else(|| format!("has no container {name}; specify which of its containers runs \
-                etcd"))?;
+        let container = found.ok_or_else(|| {
+            format!(
+                "has no container {name}; specify which of its containers runs \
+                etcd"
+            )
+        })?;
         Ok(Self { set, spec, pod, container, sources: Arc::default() })
     }
 

@@ -444,8 +444,11 @@ impl fmt::Display for SetRestored {
             )?;
         }
         if let Some(step) = &self.rejoin {
-            writeln!(f, "next, once the pod of every member can be scheduled and can mount a \
-                volume: {step}")?;
+            writeln!(
+                f,
+                "next, once the pod of every member can be scheduled and can mount a \
+                volume: {step}"
+            )?;
         }
         self.diagnosis.fmt(f)
     }

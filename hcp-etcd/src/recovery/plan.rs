@@ -196,8 +196,11 @@ impl Step {
 impl fmt::Display for Step {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Snapshot { from } => write!(f, "snapshot {from}, and compare any old data with \
-                that snapshot"),
+            Self::Snapshot { from } => write!(
+                f,
+                "snapshot {from}, and compare any old data with \
+                that snapshot"
+            ),
             Self::MoveLeader { to } => write!(f, "move leadership to {to}"),
             Self::Remove { id } => write!(f, "remove {id} from the member list"),
             Self::AddLearner => f.pad("add it as a learner"),

@@ -119,8 +119,10 @@ impl SnapshotError {
     pub fn remedy(&self) -> &'static str {
         match self {
             Self::Io { .. } => "fix the file system or its permissions and try again",
-            Self::NotAFile { .. } => "give the path of an etcd snapshot file, such as one \
-                written by `etcdctl snapshot save`",
+            Self::NotAFile { .. } => {
+                "give the path of an etcd snapshot file, such as one \
+                written by `etcdctl snapshot save`"
+            }
             Self::NoTrailer { .. } => {
                 "if this is a copy of member/snap/db, or a gzip, zip or zstd file, import it as a backup; \
                  otherwise it is truncated or padded: fetch it again from where it is stored or take a new \

@@ -19,12 +19,16 @@ pub enum ControllerError {
     #[error("{0}")]
     Refused(String),
     /// The API servers answer so slowly that a pass does not end.
-    #[error("the API servers take too long to answer, so this attempt has timed out; if this \
-        lasts, check their load and the connection to them")]
+    #[error(
+        "the API servers take too long to answer, so this attempt has timed out; if this \
+        lasts, check their load and the connection to them"
+    )]
     Slow,
     /// Somebody else rolls out the pool, and the controller has nothing to do.
-    #[error("HyperShift itself updates the nodes of this pool, so this controller leaves the pool \
-        alone")]
+    #[error(
+        "HyperShift itself updates the nodes of this pool, so this controller leaves the pool \
+        alone"
+    )]
     NotOurs,
 }
 

@@ -43,7 +43,8 @@ fn read_kubeconfig(text: &str) -> Result<Kubeconfig, Error> {
         .map_err(|_| "its kubeconfig is not valid; correct the Secret, or restore it")?;
     if names_files(&kubeconfig) {
         return Err("its kubeconfig is refused because it uses exec, an auth-provider or a file \
-            path; embed the certificates and credentials in the kubeconfig instead".into());
+            path; embed the certificates and credentials in the kubeconfig instead"
+            .into());
     }
     Ok(kubeconfig)
 }

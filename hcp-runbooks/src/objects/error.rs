@@ -21,8 +21,10 @@ pub enum ObjectsError {
     #[error(transparent)]
     Backup(#[from] BackupError),
     /// The temporary copy of a backup cannot be used.
-    #[error("cannot use a temporary copy of the backup; check that the scratch directory, by \
-        default the system's temporary directory, is writable and has free space")]
+    #[error(
+        "cannot use a temporary copy of the backup; check that the scratch directory, by \
+        default the system's temporary directory, is writable and has free space"
+    )]
     TemporaryCopy(#[source] io::Error),
     /// The resource is not built in, and has no objects.
     #[error("the backup has no resource {0:?}; list all objects to see the resources")]
@@ -65,8 +67,10 @@ pub enum ObjectsError {
     )]
     Terminating(String),
     /// No key below the given prefix is that of an object.
-    #[error("the backup has no object below {0:?}; give the key prefix that is set in the \
-        Kubernetes API server's --etcd-prefix")]
+    #[error(
+        "the backup has no object below {0:?}; give the key prefix that is set in the \
+        Kubernetes API server's --etcd-prefix"
+    )]
     NoObjectsBelow(String),
 }
 

@@ -126,7 +126,8 @@ fn without_key(path: &Path) -> PathBuf {
     let text = path.as_os_str().as_encoded_bytes();
     let is_raw_key = text.len() == 32 && !text.contains(&b'/') && !text.contains(&b'.');
     if is_raw_key || BASE64_STANDARD.decode(text).is_ok_and(|key| is_key(&key)) {
-        return "the given path (hidden, because it looks like a key instead of a file name)".into();
+        return "the given path (hidden, because it looks like a key instead of a file name)"
+            .into();
     }
     path.to_owned()
 }

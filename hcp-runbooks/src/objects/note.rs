@@ -71,8 +71,11 @@ impl fmt::Display for Note {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::UnknownField(field) => {
-                write!(f, "INCOMPLETE: {field} is unknown to this version of hcp, and is missing \
-                    from the output; use a newer hcp")
+                write!(
+                    f,
+                    "INCOMPLETE: {field} is unknown to this version of hcp, and is missing \
+                    from the output; use a newer hcp"
+                )
             }
             Self::SecretsHidden => {
                 f.write_str("secret values are hidden, so this cannot be applied")

@@ -45,7 +45,8 @@ pub(super) fn assess(
         Ok(record) => plan.record = record.filter(|record| record.to == *target),
         Err(error) => {
             let remedy =
-                "use the version of hcp that wrote the annotation, or remove the annotation".to_owned();
+                "use the version of hcp that wrote the annotation, or remove the annotation"
+                    .to_owned();
             let rule = UpgradeRule::UnusableObject { cause: error.to_string(), remedy };
             let finding = Finding::refusal(JsonPath::fields("metadata.annotations"), rule);
             plan.findings.push(finding.of(format!("HostedCluster {}", plan.cluster)));

@@ -99,7 +99,9 @@ async fn a_compaction_hides_no_loss_and_the_emptied_member_is_no_survivor() {
     assert!(host.take().contains(LOST));
     host.hosts.run(PRUNE, 0);
     let list = host.hosts.run("backup list main", 0);
-    assert!(list.contains("branch 2, after a loss") && list.contains("`latest` is refused"));
+    assert!(
+        list.contains("branch 2, begun after etcd lost") && list.contains("`latest` is refused")
+    );
     host.stop().await;
     assert!(host.restore("--save-survivor", 0).contains("do NOT continue"));
     let plan = host.restore(printed(&host.restore("", 1), "the loss, add "), 0);

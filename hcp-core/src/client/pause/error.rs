@@ -96,7 +96,7 @@ pub enum WaitError {
     },
     /// The hosted cluster was replaced, deleted or unpaused.
     #[error(
-        "somebody has replaced, deleted or unpaused the hosted cluster during the wait; check its state, and pause it again"
+        "somebody has replaced, deleted or unpaused the hosted cluster during the wait; check its state, and pause it again only if it is still the cluster that you meant and is not being deleted"
     )]
     Hopeless {
         /// The missing parts.

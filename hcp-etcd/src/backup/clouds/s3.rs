@@ -181,7 +181,8 @@ impl S3Config {
             // The path would become a part of every key, and no listing would find the backups.
             return Err(BackupError::Config(
                 "the S3 endpoint has a path, which works only with path-style requests; remove \
-                 the path, or set `path_style` in the backup store's configuration".to_owned(),
+                 the path, or set `path_style` in the backup store's configuration"
+                    .to_owned(),
             ));
         } else {
             format!("{scheme}://{}.{host}", self.bucket)

@@ -190,7 +190,9 @@ pub enum BackupError {
         proved_after: Option<Timestamp>,
     },
     /// An etcd does not have the history of a backup, so no tail is sent.
-    #[error("the {role} etcd {problem}; nothing was written")]
+    #[error(
+        "the {role} etcd {problem}; this attempt copied no writes from the original etcd to the restored etcd"
+    )]
     #[non_exhaustive]
     OtherHistory {
         /// `original` or `restored`.

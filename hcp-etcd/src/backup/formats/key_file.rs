@@ -37,8 +37,10 @@ pub(in crate::backup) fn read<T>(
 ) -> Result<T, BackupError> {
     let parsed = match File::open(path).and_then(|file| io::read_to_string(file.take(FILE_LIMIT))) {
         Ok(text) if (text.len() as u64) < FILE_LIMIT => parse(&text),
-        Ok(_) => Err(format!("the file is too long to be a key file; give the path of a text file \
-            with {program} keys")),
+        Ok(_) => Err(format!(
+            "the file is too long to be a key file; give the path of a text file \
+            with {program} keys"
+        )),
         Err(error) => Err(format!("{error}; give the path of a text file with {program} keys")),
     };
     let name = path.display().to_string();

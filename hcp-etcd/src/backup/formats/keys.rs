@@ -43,13 +43,16 @@ impl Recipients {
     }
 
     fn parse(text: &str) -> Result<Self, String> {
-        let keys =
-            parse_lines(text, "public key in age format (age1…); `age-keygen -y` prints the \
-                public key for a private key file", |line| {
+        let keys = parse_lines(
+            text,
+            "public key in age format (age1…); `age-keygen -y` prints the \
+                public key for a private key file",
+            |line| {
                 #[expect(deprecated, reason = "`age-keygen` makes such keys by default")]
                 let classic = line.parse::<x25519::Recipient>().map(PublicKey::new);
                 classic.ok().or_else(|| line.parse::<pq::Recipient>().map(PublicKey::new).ok())
-            })?;
+            },
+        )?;
         let recipients = Self(keys.into());
         // age refuses to mix post-quantum keys with others. Say so now, and not at the first backup.
         recipients.encrypt(io::sink()).map_err(|error| error.to_string())?;

@@ -123,7 +123,9 @@ impl fmt::Display for Flawed {
                 write!(f, "has format {format}, which only a newer version of this program reads")
             }
             Flaw::SnapshotLost => f.write_str("names a snapshot that is missing or truncated"),
-            Flaw::AttachmentLost => f.write_str("has lost its attachment, so it holds only etcd data, and no other saved objects"),
+            Flaw::AttachmentLost => f.write_str(
+                "has lost its attachment, so it holds only etcd data, and no other saved objects",
+            ),
             Flaw::ManifestLost => f.write_str(
                 "is missing beside its snapshot; this manifest file was deleted, or the process \
                  that wrote the backup was killed; the snapshot may be intact",
@@ -132,8 +134,11 @@ impl fmt::Display for Flawed {
             Flaw::WrongSignature => f.write_str(Flaw::WRONG_SIGNATURE),
             Flaw::FromFuture => {
                 let time = whole_seconds(self.time.unwrap_or_default());
-                write!(f, "is from the future ({time}); either the time given to that backup was \
-                    wrong, or the clock of this machine is behind")
+                write!(
+                    f,
+                    "is from the future ({time}); either the time given to that backup was \
+                    wrong, or the clock of this machine is behind"
+                )
             }
         }
     }

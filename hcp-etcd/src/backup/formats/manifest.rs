@@ -422,6 +422,6 @@ impl fmt::Display for Backup {
         self.unsaved_keys.iter().try_for_each(|key| {
             write!(f, " {} ({})", key.name.escape_debug(), key.provider.escape_debug())
         })?;
-        f.write_str("; save the key outside the backup store, and name it as a saved key in the backup settings")
+        f.write_str("; save the key outside the backup store, then give its name in the saved-key option, so that later backups count as complete")
     }
 }

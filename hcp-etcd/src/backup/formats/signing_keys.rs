@@ -43,8 +43,11 @@ impl SigningKey {
             key.sign(b"").is_ok().then_some(key)
         })?;
         let only = keys.pop().filter(|_| keys.is_empty());
-        only.ok_or_else(|| "there are several private keys; keep only the one that \
-            should sign the backups".to_owned())
+        only.ok_or_else(|| {
+            "there are several private keys; keep only the one that \
+            should sign the backups"
+                .to_owned()
+        })
     }
 
     pub(in crate::backup) fn sign(&self, content: &[u8]) -> Result<Vec<u8>, BackupError> {

@@ -116,8 +116,13 @@ impl<'a> Download<'a> {
         };
         self.tally.add(&piece);
         if self.tally.size > *size {
-            return Err(damaged(self.file, format!("has more than its original {size} bytes, the \
-                size recorded when it was written")));
+            return Err(damaged(
+                self.file,
+                format!(
+                    "has more than its original {size} bytes, the \
+                size recorded when it was written"
+                ),
+            ));
         }
         Ok(Some(piece))
     }

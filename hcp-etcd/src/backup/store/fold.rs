@@ -259,8 +259,14 @@ impl BackupStore {
                         },
                     ));
                 }
-                Ok(None) => (&mut foreign_bases, damaged(&base.path(), "has another history than \
-                    the continuous backup: its last revisions differ from the recorded changes")),
+                Ok(None) => (
+                    &mut foreign_bases,
+                    damaged(
+                        &base.path(),
+                        "has another history than \
+                    the continuous backup: its last revisions differ from the recorded changes",
+                    ),
+                ),
                 Err(error @ BackupError::Damaged { .. }) => (&mut damaged_bases, error),
                 Err(error) => return Err(error),
             };

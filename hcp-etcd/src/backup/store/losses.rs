@@ -79,10 +79,10 @@ impl BackupStore {
             return Ok(None);
         }
         let read = self.record(path, files).await;
-        read.inspect_err(
-            |error| warn!(%error, "the file in the backup store that records which data you \
-                declared as production data with `backup accept` is unusable"),
-        )
+        read.inspect_err(|error| {
+            warn!(%error, "the file in the backup store that records which data you \
+                declared as production data with `backup accept` is unusable")
+        })
     }
 
     /// Returns the readable records of clock steps. Without them, a step back looks like a loss.

@@ -95,7 +95,8 @@ impl BackupStore {
         // If this process was suspended for a day, `prune` may already have deleted its snapshot.
         if after(began, LEFT_OVER / 2) < SystemClock.now() {
             let problem = "was sent too slowly (the upload took more than 12 hours), so the \
-                backup was not completed".to_owned();
+                backup was not completed"
+                .to_owned();
             return Err(BackupError::Damaged { object: backup.path().to_string(), problem });
         }
         self.publish(&backup).await?;

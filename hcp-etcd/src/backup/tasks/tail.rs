@@ -103,8 +103,10 @@ async fn open_restored(base: &Backup, client: &Client) -> Result<(Keys, Position
     let keys = client.keys(&member.name, id).await?;
     let position = keys.position().await?;
     let problem = if id == base.cluster_id {
-        Some("reports the same cluster id as the original etcd, although a restore creates a new \
-            id, so its address may lead to the original etcd")
+        Some(
+            "reports the same cluster id as the original etcd, although a restore creates a new \
+            id, so its address may lead to the original etcd",
+        )
     } else if base.openshift_id.is_some() && openshift_id(client).await? != base.openshift_id {
         Some("belongs to another OpenShift cluster")
     } else {
@@ -122,8 +124,12 @@ fn check(
 ) -> Result<(), BackupError> {
     let has_lost = position.revision < base.revision
         || base.born.is_some_and(|born| position.born != Some(born));
-    match problem.or_else(|| has_lost.then_some("does not have the data of the backup: its \
-        revision is lower than that of the backup, or it has a different history")) {
+    match problem.or_else(|| {
+        has_lost.then_some(
+            "does not have the data of the backup: its \
+        revision is lower than that of the backup, or it has a different history",
+        )
+    }) {
         Some(problem) => Err(BackupError::OtherHistory { role, problem }),
         None => Ok(()),
     }

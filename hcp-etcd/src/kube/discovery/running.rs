@@ -24,7 +24,8 @@ impl HostedEtcd {
                 }
                 None => {
                     "etcd's member list does not match the pods; compare `etcdctl member list` \
-                     with the pods of the StatefulSet".to_owned()
+                     with the pods of the StatefulSet"
+                        .to_owned()
                 }
             }
         })

@@ -179,7 +179,8 @@ fn check_scheme(
     let problem = match (layout.has_tls(), has_certificates, unread.first()) {
         (Some(false), false, _) | (Some(true) | None, true, _) => return Ok(()),
         (Some(false), true, _) => {
-            "serves its clients without TLS; try again without specifying TLS certificates".to_owned()
+            "serves its clients without TLS; try again without specifying TLS certificates"
+                .to_owned()
         }
         (None, false, Some(source)) => format!(
             "takes variables from the {source}, which cannot be read; create the {source}, or allow `get` for it"

@@ -71,8 +71,12 @@ impl PodMembers {
         let stale = |problem| ControlError::stale(ACTION, member.clone(), problem);
         let (new_pod, new_claim) = join::joining_pod(layout, member.as_str(), old)
             .zip(join::empty_claim(layout, member.as_str()))
-            .ok_or_else(|| stale("the member's StatefulSet has just changed, so the repair must \
-                read it again"))?;
+            .ok_or_else(|| {
+                stale(
+                    "the member's StatefulSet has just changed, so the repair must \
+                read it again",
+                )
+            })?;
         let (pods, claims) = (self.api::<Pod>(), self.api::<PersistentVolumeClaim>());
         let (name, post) = (self.claim_name(member), PostParams::default());
         let deadline = Instant::now() + PATIENCE;

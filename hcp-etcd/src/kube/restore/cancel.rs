@@ -234,9 +234,11 @@ impl fmt::Display for Cancellation {
         f.write_str(match self {
             Self::Nothing => "no restore is unfinished",
             Self::Undone => "the restore is cancelled",
-            Self::Abandoned => "the restore is cancelled, and the pods' finalizers are removed; some \
+            Self::Abandoned => {
+                "the restore is cancelled, and the pods' finalizers are removed; some \
                 volumes may have the restored data and others the old data, so restore again \
-                before you run etcd on these volumes",
+                before you run etcd on these volumes"
+            }
         })
     }
 }

@@ -112,10 +112,14 @@ impl Journal {
                 None => maps.create(&post, &map).await,
             }
         };
-        let written =
-            answer(format!("save the restore's progress in ConfigMap {name} (after a Conflict, \
-                check whether another process is running or cancelling this restore)"), writing)
-                .await?;
+        let written = answer(
+            format!(
+                "save the restore's progress in ConfigMap {name} (after a Conflict, \
+                check whether another process is running or cancelling this restore)"
+            ),
+            writing,
+        )
+        .await?;
         self.version = written.metadata.resource_version;
         Ok(())
     }

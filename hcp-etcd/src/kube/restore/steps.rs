@@ -246,9 +246,12 @@ impl Procedure<'_, '_> {
             .iter()
             .filter(|member| member.state.serves() && member.revision.is_some_and(is_older));
         if view.is_majority(emptied.count()) {
-            return Err(SetRestoreError::Stalled("a majority of the members serve OTHER DATA, with \
+            return Err(SetRestoreError::Stalled(
+                "a majority of the members serve OTHER DATA, with \
                 a lower revision than the restored data, perhaps because they got new volumes; \
-                run the restore again to load the backup onto their volumes".to_owned()));
+                run the restore again to load the backup onto their volumes"
+                    .to_owned(),
+            ));
         }
         let absent = diagnosis
             .members

@@ -35,11 +35,9 @@ pub(super) async fn check(etcd: &HostedEtcd) -> Result<StatefulSet, SetRestoreEr
         verbs.iter().map(|verb| Permission::new(verb, group, resource))
     });
     let missing = denied(&etcd.kube, etcd.namespace(), needed.collect()).await?;
-    reasons.extend(
-        missing.iter().map(|it| {
-            format!("you lack permission to {} {} in the StatefulSet's namespace", it.verb, it.resource)
-        }),
-    );
+    reasons.extend(missing.iter().map(|it| {
+        format!("you lack permission to {} {} in the StatefulSet's namespace", it.verb, it.resource)
+    }));
     if reasons.is_empty() { Ok(set) } else { refuse(reasons) }
 }
 

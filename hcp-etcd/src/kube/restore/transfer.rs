@@ -96,9 +96,12 @@ impl SetRestore {
         for pod in pods {
             let mut names = self.journal.run.members.iter().map(|(member, _)| member.as_str());
             let member = names.find(|member| helper::name_of(member) == pod.name_any());
-            let member =
-                member.ok_or_else(|| io::Error::other("the name of a helper pod matches none of \
-                    the etcd members that this restore has recorded"))?;
+            let member = member.ok_or_else(|| {
+                io::Error::other(
+                    "the name of a helper pod matches none of \
+                    the etcd members that this restore has recorded",
+                )
+            })?;
             members.push((self.receiver(pod), member));
         }
         directory.send(members, &prologue(size), (0, encoding), progress).await

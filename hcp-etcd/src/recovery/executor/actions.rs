@@ -319,9 +319,13 @@ fn initial_cluster(turn: &Turn) -> Result<Vec<(MemberName, String)>, &'static st
     let mut cluster = Vec::with_capacity(membership.members.len());
     for listed in &membership.members {
         let diagnosed = turn.diagnosis.members.iter().find(|m| m.id == Some(listed.id));
-        let name =
-            diagnosed.ok_or("the member list has changed since the members were checked, so the \
-                member cannot be started yet")?.name.clone();
+        let name = diagnosed
+            .ok_or(
+                "the member list has changed since the members were checked, so the \
+                member cannot be started yet",
+            )?
+            .name
+            .clone();
         cluster.extend(listed.peer_urls.iter().map(|url| (name.clone(), url.clone())));
     }
     Ok(cluster)

@@ -314,9 +314,12 @@ impl fmt::Display for HostReplacement {
         writeln!(f, "Replace {member} in {data_dir}, with the peer URL {peer_url}.")?;
         writeln!(f, "{diagnosis}\n{}", self.plan)?;
         if !self.is_on_this_host {
-            writeln!(f, "warning: this host does not have the address of {peer_url}; check that \
+            writeln!(
+                f,
+                "warning: this host does not have the address of {peer_url}; check that \
                 you are on the right host, and that the other members can reach this host at that \
-                peer URL")?;
+                peer URL"
+            )?;
         }
         match &seat.entry {
             None => writeln!(f, "{member} is not in the member list, so no member is removed.")?,

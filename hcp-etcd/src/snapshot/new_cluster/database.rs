@@ -122,9 +122,11 @@ impl NewCluster {
         if found.revisions_hash != crc32c_append(snapshot.revisions_hash, &self.raised_row()) {
             Err(self.unproved(DIFFERENT))
         } else if found.revision != self.revision || compacted != self.revision {
-            Err(self.unproved("do not have the expected revision: the program that wrote them \
+            Err(self.unproved(
+                "do not have the expected revision: the program that wrote them \
                 did not bump the revision and mark it as compacted as requested, so clients \
-                might not notice the restore"))
+                might not notice the restore",
+            ))
         } else if found.members.len() != self.members.len() || !self.members.iter().all(is_listed) {
             Err(self.unproved("belong to other members"))
         } else {

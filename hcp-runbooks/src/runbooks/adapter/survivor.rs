@@ -17,7 +17,7 @@ pub(crate) async fn back_up(connection: Connection<'_>, member: &str) -> Result<
     let unreadable = |cause| Refusal::MemberUnreadable { member: member.to_owned(), cause };
     let Some(found) = members.iter().find(|found| found.name.as_str() == member) else {
         return Err(unreadable(format!(
-            "the members are {}",
+            "etcd has no member of that name; its members are {}",
             joined(members.iter().map(|found| &found.name))
         ))
         .into());

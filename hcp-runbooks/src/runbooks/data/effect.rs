@@ -283,10 +283,10 @@ impl fmt::Display for Effect {
             Self::ResumeRecoveryJob => f.write_str("resume Job etcd-recovery"),
             Self::SetHandsOff(Some(_)) => f.write_str("forbid automatic repairs of etcd"),
             Self::SetHandsOff(None) => f.write_str("allow automatic repairs of etcd"),
-            Self::AcceptCluster => {
-                f.write_str("tell the automatic repairs of etcd to accept the restored etcd \
-                    cluster as the right one")
-            }
+            Self::AcceptCluster => f.write_str(
+                "tell the automatic repairs of etcd to accept the restored etcd \
+                    cluster as the right one",
+            ),
             Self::SetRepairHistory(_) => f.write_str("write etcd's earlier repair history back"),
             Self::BackUp => f.write_str("back up etcd"),
             Self::BackUpWhole(_) => f.write_str("back up etcd and the objects of the cluster"),

@@ -131,8 +131,11 @@ impl fmt::Display for Recovered {
             )?;
         }
         for node in &self.unheard {
-            writeln!(f, "Node {node} has not sent a heartbeat, and has no Machine, so no NodePool \
-                replaces it. Check its instance or host yourself.")?;
+            writeln!(
+                f,
+                "Node {node} has not sent a heartbeat, and has no Machine, so no NodePool \
+                replaces it. Check its instance or host yourself."
+            )?;
         }
         for pool in &self.paused_pools {
             writeln!(f, "NodePool {pool} stays paused until you remove its spec.pausedUntil.")?;

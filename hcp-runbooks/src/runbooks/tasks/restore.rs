@@ -284,8 +284,11 @@ impl fmt::Display for RestoreInPlace {
             return obstacle.fmt(f);
         }
         if let Some(survivors) = &self.details.survivors {
-            writeln!(f, "etcd is not healthy. These data were found on its members and in the \
-                backup:\n{survivors}")?;
+            writeln!(
+                f,
+                "etcd is not healthy. These data were found on its members and in the \
+                backup:\n{survivors}"
+            )?;
         }
         if self.details.should_salvage {
             let names = if f.alternate() { String::new() } else { rust_names(&self.advice()) };

@@ -20,7 +20,7 @@ const ONLY_RELEASE_UNCHECKED: &str = "allowed
   notice  release-unchecked (Precaution)
           HostedCluster clusters/prod spec.release.image
           the existence and the risks of 4.17.12 were not checked
-          -> give an update graph
+          -> run again with OpenShift's update graph, which lists the releases and their known risks: specify the URL of an update service, such as https://api.openshift.com/api/upgrades_info/v1/graph, or a file with the JSON that the service returns for the target's channel and the cluster's architecture
   step 1";
 
 fn resource(kind: &str) -> ApiResource {

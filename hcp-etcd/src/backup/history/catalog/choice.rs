@@ -151,9 +151,10 @@ impl BackupCatalog {
             return not_recorded(problem, Some(span.last_revision));
         }
         let Some(nearest) = self.nearest_backup(moment) else {
-            let problem =
-                format!("the requested restore point {moment} is not recorded; the store has no \
-                    backup under this cluster name");
+            let problem = format!(
+                "the requested restore point {moment} is not recorded; the store has no \
+                    backup under this cluster name"
+            );
             return not_recorded(problem, None);
         };
         let problem = format!(

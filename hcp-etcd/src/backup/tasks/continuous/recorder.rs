@@ -454,9 +454,11 @@ impl Recorder {
     fn report_gap(&self, why: Gap) {
         warn!(hosted_cluster = self.label, %why, "the recording has a gap");
         let gap = not_recorded(
-            format!("{why}, so the continuous backup will start a new point-in-time recovery \
+            format!(
+                "{why}, so the continuous backup will start a new point-in-time recovery \
                  window by itself; it takes the backup for that window automatically, unless a \
-                 suitable one is already stored"),
+                 suitable one is already stored"
+            ),
             None,
         );
         self.state.send_modify(|state| state.problem = Some(Arc::new(gap)));

@@ -139,10 +139,13 @@ impl Seen {
             problems.push(Reason::BackupMissing.with("a backup is overdue"));
         }
         problems.extend(self.newest.iter().flat_map(|newest| &newest.unsaved_keys).map(|key| {
-            Reason::BackupIncomplete.with(format_args!("some values cannot be read without the \
+            Reason::BackupIncomplete.with(format_args!(
+                "some values cannot be read without the \
                 encryption key {}, which Kubernetes uses for encryption at rest; save the key \
                 outside the backup store, then give its name in the saved-key option, so that \
-                later backups count as complete", key.name.escape_debug()))
+                later backups count as complete",
+                key.name.escape_debug()
+            ))
         }));
         problems
             .extend(self.obstacle.iter().map(|obstacle| Reason::BackupIncomplete.with(obstacle)));

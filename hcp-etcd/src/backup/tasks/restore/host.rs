@@ -362,8 +362,12 @@ impl fmt::Display for HostRestore {
         if self.is_copy {
             return f.write_str("The original etcd cluster and the backup store stay unchanged. Any old data stay in the data directory.");
         }
-        f.write_str(if self.has_old_data { "All later writes are lost. The old data stay in the data directory." } else { "All later writes are lost. No old data were found: make sure that etcd uses this data \
+        f.write_str(if self.has_old_data {
+            "All later writes are lost. The old data stay in the data directory."
+        } else {
+            "All later writes are lost. No old data were found: make sure that etcd uses this data \
             directory. If etcd runs with --wal-dir, make sure that you have given this restore \
-            the same WAL directory." })
+            the same WAL directory."
+        })
     }
 }

@@ -204,8 +204,10 @@ const UNPAUSE: Row = row(
     "unpause the cluster",
     &[DestinationDown, AsExpected, RouteHolds, SignersKept, Fit],
 )
-.until("HyperShift's operators confirm the end of the pause, and the control plane's controllers \
-    run");
+.until(
+    "HyperShift's operators confirm the end of the pause, and the control plane's controllers \
+    run",
+);
 const START_CHECKS: Row = row(
     Step::StartChecks,
     "let the source repair machines again",

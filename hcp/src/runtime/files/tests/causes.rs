@@ -219,7 +219,11 @@ fn a_token_that_aws_rejects_has_its_remedy() {
     for (message, has_remedy) in [("InvalidIdentityToken", true), ("RequestLimitExceeded", false)] {
         let condition = format!("ValidAWSIdentityProvider Unknown AWSError {message}");
         let found = only(problems(|all| report(&mut all[0], &condition, 60), POD, &[]));
-        assert_eq!(found.message.contains("restore the OIDC documents"), has_remedy, "{found}");
+        assert_eq!(
+            found.message.contains("restore the cluster's OIDC documents"),
+            has_remedy,
+            "{found}"
+        );
     }
 }
 

@@ -31,7 +31,8 @@ impl Recorder {
                 let object = cursor.chain.directory(&self.cluster).to_string();
                 let problem = "lacks a file of recorded changes or a backup that was stored \
                     earlier, so some points in time may no longer be restorable; the continuous \
-                    backup tries to resume by itself".to_owned();
+                    backup tries to resume by itself"
+                    .to_owned();
                 return Err(BackupError::Damaged { object, problem }.into());
             }
             // The session notices a lost member itself. Ending it would add to an overload.

@@ -203,7 +203,7 @@ subject! {
     NotWhole { state: &'static str, may_pass: bool } = "not-whole" {
         place: "HostedCluster {cluster}",
         problem: "the Kubernetes objects of {cluster} were not saved, because the cluster {state}",
-        remedy: "check the name, and try again when the cluster runs normally",
+        remedy: "if the cluster was not found, check its name; otherwise take the backup again when the cluster runs normally",
         next: wait_if(*may_pass),
     }
 }
