@@ -111,8 +111,10 @@ fn a_remedy_names_a_version_of_the_nodes_own_product() {
             "refusal skew-nodes-ahead: the nodes (4.18.1 with Kubernetes 1.31) are newer than the \
              control plane (v1.30.2); upgrade the control plane first, or use nodes of 4.17\n",
             "refusal skew-version-unknown: control plane: the skew was not checked, because the \
-             image has no tag, and a digest does not show the version; give a version such as \
-             4.17.3 or v1.30.2; `oc adm release info IMAGE` prints that of a release image\n",
+             image has no tag, and a digest does not show the version; if you specified the \
+             version yourself, give one such as 4.17.3 or v1.30.2; otherwise check this \
+             component's version by hand; `oc adm release info IMAGE` prints the version of a \
+             release image\n",
         ]
     );
 }

@@ -85,6 +85,7 @@ impl Obstacle {
         StartObstacle { id, problem, remedy, commands }
     }
 
+    #[expect(clippy::too_many_lines, reason = "a table with one row for each obstacle")]
     fn words(&self) -> (&'static str, String, &'static str) {
         match self {
             Self::NodeSilent { node, pod } => (
