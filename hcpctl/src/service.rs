@@ -54,7 +54,8 @@ impl Service {
             loop {
                 self.hangups.next().await;
                 tracing::info!(
-                    "SIGHUP: continuing with the present content of all credential files"
+                    "SIGHUP received; the process keeps running. Changed credential files are \
+                     read again automatically, with or without this signal"
                 );
                 reload().await;
             }

@@ -272,7 +272,8 @@ fn side_effects(
         && new.spec.auto_scaling.is_none()
         && (old.spec.replicas > Some(0) || old.spec.auto_scaling.is_some())
     {
-        let what = "Cluster API removes all its machines at once, because spec.replicas is 0";
+        let what = "before the hcp-nodepool controller creates new machines, Cluster API \
+            removes all existing machines at once, because spec.replicas becomes 0";
         add(Effect::Deletes, what, "spec.replicas");
     }
     Ok(changes)

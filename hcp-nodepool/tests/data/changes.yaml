@@ -338,7 +338,7 @@ cases:
     expect: "rolls 12 nodes of workers: spec.pullSecret.name changed in HostedCluster prod"
   - name: a pool with nodes gets its own number
     pool: {metadata: {annotations: {hcp-nodepool/replicas: "12"}}, spec: {replicas: 0}}
-    expect: "deletes 12 nodes of workers: Cluster API removes all its machines at once, because spec.replicas is 0 in NodePool workers; also scales to 12 nodes"
+    expect: "deletes 12 nodes of workers: before the hcp-nodepool controller creates new machines, Cluster API removes all existing machines at once, because spec.replicas becomes 0 in NodePool workers; also scales to 12 nodes"
   - name: neither replicas nor autoscaling
     pool: {spec: {replicas: null}}
     expect: "scales workers from 12 to 0 nodes: spec.replicas changed in NodePool workers"
