@@ -178,7 +178,8 @@ impl Config {
     pub(super) fn open(&self) -> Result<Option<BackupStore>, ConfigError> {
         let refuse = |key, problem| Err(ConfigError::Setting { key, problem });
         if !self.repairs.is_empty() && self.directory.is_none() {
-            return refuse("directory", "repairs need a directory for snapshots; name one");
+            return refuse("directory", "repairs need a directory for the snapshots that are taken \
+                before an etcd member is replaced; set this to the path of a writable directory");
         }
         if !self.backups.is_empty() && self.store.is_none() {
             return refuse("store", "backups need a store; set store.url");
@@ -202,7 +203,8 @@ impl Config {
         if !self.backups.iter().all(BackupRule::has_usable_period) {
             return refuse(
                 "backups.continuous_period",
-                "set at most 1m, and only together with continuous",
+                "must be at most 1m, and is allowed only together with the setting continuous in \
+                 the same rule",
             );
         }
         let cannot_read = |store: &StoreConfig| {

@@ -38,7 +38,8 @@ impl Config {
         let port = metrics.listen.port();
         let proxy_port = self.metrics_proxy.as_ref().map(|proxy| proxy.listen.port());
         if port != 0 && (port == self.listen.port() || Some(port) == proxy_port) {
-            let problem = "the status page or the metrics proxy has this port; choose another port";
+            let problem = "this port is already used by listen (the status page) or by \
+                metrics_proxy.listen; choose another port";
             return Err(ConfigError::Setting { key: "metrics.listen", problem });
         }
         let sends_token = metrics.token_file.is_some() && !metrics.listen.ip().is_loopback();

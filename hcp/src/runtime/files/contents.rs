@@ -216,12 +216,14 @@ impl Contents {
             // The newest change is often the fault itself, and must outlast its grace time.
             let later = newest.checked_add(SignedDuration::from_mins(16)).unwrap_or(newest);
             if (newest..later).contains(&saved) {
-                (saved, "the latest time at which the files can have been collected")
+                (saved, "when the files were last saved (for a folder or a pipe: now), because \
+                    they do not say when they were collected")
             } else {
                 (
                     later,
-                    "16 minutes after the newest change, because the files do not say when \
-                    they were collected",
+                    "16 minutes after the newest change to any object, because the files do not \
+                     say when they were collected; the margin lets a recent fault outlast its \
+                     grace period",
                 )
             }
         };

@@ -51,7 +51,8 @@ impl Collector for StatusMetrics {
             }
         }
 
-        let help = "The number of clusters in which this part was not checked, by cause.";
+        let help = "The number of clusters in which a check has no result. The label part names \
+            the check, and the label cause says why.";
         let mut family = encoder.encode_descriptor("not_checked", help, None, Gauge)?;
         let gaps = fleet.clusters.iter().flat_map(|status| &status.not_checked);
         for ((part, cause), number) in count(gaps.map(|gap| (gap.part, gap.cause))) {

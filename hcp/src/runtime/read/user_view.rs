@@ -112,7 +112,7 @@ async fn read_counters(text: impl AsyncBufRead) -> Result<Traffic, Error> {
     if pending.is_empty() {
         Ok(found)
     } else {
-        Err("the metrics end in the middle of a line".into())
+        Err("the API server's metrics were cut off in the middle of a line".into())
     }
 }
 
@@ -230,6 +230,6 @@ mod tests {
             assert_eq!(read_counters(pieces).await.unwrap(), whole, "{size}");
         }
         let cut = read_counters(text.trim_end().as_bytes()).await.unwrap_err();
-        assert_eq!(cut.to_string(), "the metrics end in the middle of a line");
+        assert_eq!(cut.to_string(), "the API server's metrics were cut off in the middle of a line");
     }
 }

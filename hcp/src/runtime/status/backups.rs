@@ -28,10 +28,13 @@ pub(crate) fn of_backups(
         )
     });
     let shards =
-        has_shards.then(|| "the shards of etcd are not saved; save them in another way".to_owned());
+        has_shards.then(|| "the shards of etcd are not saved: the cluster keeps some resources in \
+            additional etcd clusters, which backups do not contain; back those up with another \
+            tool".to_owned());
     let problem = |reason| move |text| Problem::finding(Scope::Backup, text).because(reason);
     let loss = newest.and_then(Backup::open_loss).map(|loss| {
-        data_loss(format!("{loss}; restore, or accept the loss"), Reason::BackupIncomplete)
+        data_loss(format!("{loss}; restore the data from before the loss, or accept the loss with \
+            `hcpctl backup accept`"), Reason::BackupIncomplete)
     });
     let incomplete =
         loss.into_iter().chain(keys.chain(shards).map(problem(Reason::BackupIncomplete)));
@@ -81,7 +84,7 @@ fn overdue(newest: Option<&Backup>, schedule: &Schedule, now: Timestamp) -> Opti
     let due = schedule.last(now);
     schedule.is_overdue(newest.map(|newest| newest.time), now).then(|| {
         format!(
-            "the newest backup is {}, and the next was due {}",
+            "newest backup: {}; the latest scheduled backup was due {}",
             backup_age(newest, now),
             age(due, now)
         )

@@ -114,7 +114,7 @@ const fn of_reason(reason: Reason) -> &'static str {
         Reason::SlowDeletion => "The deletion does not finish",
         Reason::InvalidObject => "An object is invalid",
         Reason::TaskFailed => "A task of this process fails",
-        Reason::WatchStale => "The objects that this process sees are stale",
+        Reason::WatchStale => "The cached hosted clusters or node pools may be out of date",
         Reason::EtcdUnknown => "The state of etcd is unknown",
         Reason::RecordingBehind => "Recent changes are in no backup",
         Reason::EtcdFilling => "etcd is filling up",

@@ -122,8 +122,9 @@ impl<'a> ClusterView<'a> {
             problems.push(self.of_reconciliation(failure));
         }
         if self.is_arriving() {
-            let text = "a move or a recovery has created this cluster, and its API does not serve yet; \
-                do not unpause it; finish or undo that run";
+            let text = "a move or a recovery has created this cluster, and its API does not serve \
+                yet; do not unpause it; if the command of that move or recovery is no longer \
+                running, run it again to finish or undo the work";
             problems.push(Problem::finding(Scope::Whole, text).because(Reason::Unavailable));
         }
         let is_rolling = !(self.rollout.is_finished() || self.rollout == RolloutState::Unproven);
@@ -166,7 +167,8 @@ impl<'a> ClusterView<'a> {
         }
         let mut gaps = conditions::gaps(&deviations);
         if self.cluster.spec.has_auto_node() {
-            let why = "spec.autoNode creates nodes without a node pool".to_owned();
+            let why = "spec.autoNode creates nodes without a node pool, and only the machines of \
+                node pools are checked".to_owned();
             gaps.extend(Seen::<()>::Absent(why).gap(Part::Karpenter));
         }
         gaps
@@ -476,7 +478,8 @@ pub(crate) fn of_lone_pool(pool: &NodePool, now: Timestamp) -> Vec<Problem> {
 fn held_machines(cluster: &HostedCluster) -> Option<Problem> {
     let nodes = cluster.annotations().get(HELD_NODES_ANNOTATION)?.replace('\n', " ");
     let text = format!(
-        "a restore has left the Machines of these Nodes paused: {nodes}\nrestart their kubelets, and then release the Machines"
+        "a restore has left the Machines of these Nodes paused: {nodes}\nrestart their kubelets; \
+         when the Nodes are ready, unpause the Machines with `hcpctl remedy release-machines`"
     );
     let object = ObjectName::new("HostedCluster", &cluster.namespace()?, &cluster.name_any());
     let found = Problem::finding(Scope::Whole, text)
@@ -516,7 +519,8 @@ fn of_pause(cluster: &HostedCluster) -> Option<Problem> {
     if is_in_runbook(cluster) {
         text.push_str(
             "\nA restore, move or recovery has not finished. The API may be down, and no backups are taken. Do not unpause.\n\
-             If its process has ended, repeat its hcpctl command: --dry-run shows the step, and --undo goes back.",
+             If the hcpctl command that began it is no longer running, run it again to continue. \
+             Add --dry-run to see the current step, or --undo to revert the work.",
         );
     }
     Some(Problem::finding(Scope::Whole, text).because(Reason::Paused).since(Some(since)))

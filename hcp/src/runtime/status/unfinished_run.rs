@@ -32,7 +32,8 @@ impl UnfinishedRun {
         };
         let remedy = command.map_or_else(
             || {
-                "repeat the interrupted command, with the version of hcpctl that ran it last"
+                "repeat the interrupted command, with the version of hcpctl that ran it last, \
+                 because this version does not recognize the record of that run"
                     .to_owned()
             },
             |command| {
@@ -52,7 +53,7 @@ impl UnfinishedRun {
         Some(Self {
             summary: format!(
                 "{undo}a {runbook} is unfinished (step: {step}), and whole backups are refused \
-                 meanwhile (those of etcd plus the cluster's objects and keys)"
+                 until it ends (a whole backup is etcd plus the cluster's objects and keys)"
             ),
             remedy,
             holder,

@@ -279,7 +279,9 @@ impl EtcdTask {
         }
         abandon.cancel();
         run.await;
-        Err("no backups are taken during a restore, a move or a recovery; finish or undo that run"
+        Err("no backups are taken during a restore, a move or a recovery; they resume when it has \
+            ended; if its command is no longer running, run that command again to finish or undo \
+            the work"
             .into())
     }
 

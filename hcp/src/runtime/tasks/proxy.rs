@@ -78,7 +78,8 @@ impl Runtime {
                     loop {
                         let config = timeout(REQUEST_TIMEOUT, configure()).await;
                         let config = config.map_err(
-                            |_| "cannot be read in time; the previous rules stay in use",
+                            |_| "reading them has timed out, and will be retried; the previous \
+                                rules stay in use",
                         )?;
                         service.set_config(config.map_err(Into::into)?)?;
                         sleep(REREAD).await;

@@ -32,7 +32,7 @@ pub(crate) fn cluster(fleet: &FleetStatus, status: &ClusterStatus) -> String {
             (advice(&status.notices))
             (gaps(&status.gaps(false)))
             @if let Some(chain) = status.deletion_under_way() {
-                h2 { "Deletion " span.muted { "each object waits for the next" } }
+                h2 { "Deletion " span.muted { "each object waits for the deletion of the next one" } }
                 div.card { p.lines { (chain) } }
             }
             @if let Some(progress) = &status.upgrade { (upgrade(progress)) }
@@ -67,7 +67,7 @@ fn members(etcd: &EtcdStatus) -> Markup {
         }))
         @if let Some(plan) = &etcd.plan {
             p.muted {
-                @if etcd.repairs { "Repairs are on. The plan: " } @else { "Repairs are off. With them, the plan would be: " }
+                @if etcd.repairs { "Automatic repairs are on. The plan: " } @else { "Automatic repairs are off. If they were on, the plan would be: " }
                 strong { (plan.action) } "."
             }
         }

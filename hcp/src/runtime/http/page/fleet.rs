@@ -66,7 +66,7 @@ pub(crate) fn fleet(fleet: &FleetStatus, filter: &Filter) -> String {
 
 fn shared(SharedProblem { cause, clusters, worst }: &SharedProblem, now: Timestamp) -> Markup {
     let list = html! {
-        p.gap { span.muted { "The details are those of the first cluster: " } @for name in clusters { (link(name)) "  " } }
+        p.gap { span.muted { "Affected clusters (the details shown are from the first one): " } @for name in clusters { (link(name)) "  " } }
     };
     card(
         worst,
@@ -81,7 +81,8 @@ fn standby(status: &StandbyStatus, now: Timestamp) -> Markup {
     let empty = if status.time.is_some() {
         "All clusters in the backup store already run at this site."
     } else {
-        "There is no result: the check is still running, or has failed."
+        "There is no result: the check is still running, or has failed. A failure is listed among \
+         the problems on this page."
     };
     let lost = |seconds: u64| format!("{:#}", SignedDuration::from_secs(seconds.cast_signed()));
     html! {

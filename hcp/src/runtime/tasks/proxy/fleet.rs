@@ -135,14 +135,14 @@ impl Follower {
             sleep(START_POLL).await;
         }
         loop {
-            self.report("credentials", self.fleet.reload_credentials(), "the last good ones stay");
+            self.report("credentials", self.fleet.reload_credentials(), "cannot be reloaded, so the last good ones stay");
             let read = self.read_rules().await;
             if self.rules.is_some() {
-                self.report("rules", read, "the last good rules stay in use");
+                self.report("rules", read, "cannot be reloaded, so the last good rules stay in use");
                 self.read_targets().await?;
                 self.fleet.proxy.set_ready();
             } else {
-                self.report("rules", read, "nothing is served without rules");
+                self.report("rules", read, "cannot be loaded, and nothing is served without rules");
             }
             sleep(self.fleet.config.interval).await;
         }
@@ -239,7 +239,7 @@ impl Follower {
                 problems.extend(gaps.map(|gap| format!("no targets from {gap}")));
                 tenant.targets = found.targets;
             }
-            Err(cause) => problems.push(format!("the last known targets stay: {cause}")),
+            Err(cause) => problems.push(format!("cannot be refreshed, so the last known targets stay in use: {cause}")),
         }
         let published = self.publish(&namespace, &tenant.targets);
         problems.extend(published.err().map(|error| causes(&*error)));

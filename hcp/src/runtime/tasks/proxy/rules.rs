@@ -31,8 +31,9 @@ impl ProxyRules {
                     let list = component.config_key().unwrap_or_default();
                     let labels = TARGET_LABELS.join(", ");
                     return Err(format!(
-                        "rule {index} of {list} can change a label of the target ({labels}), \
-                         which only Prometheus can do; move the rule there"
+                        "rule {index} of {list} can change a label of the target ({labels}), but \
+                         Prometheus adds these labels only after the proxy; move the rule into \
+                         the metric relabeling of Prometheus (the first rule has the number 0)"
                     )
                     .into());
                 }
