@@ -117,7 +117,7 @@ impl Doctor {
         // Any name shows whether the store answers.
         store.listing("hcpctl/doctor").await?;
         if !self.tries_store {
-            return Ok(Check::passed("store", "can be listed; writing was not tried"));
+            return Ok(Check::passed("store", "listing works; write access was not tested"));
         }
         let trial = store.try_out().await?;
         Ok(Check { ok: trial.refuses_overwrites, ..Check::passed("store", trial.to_string()) })

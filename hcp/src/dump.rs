@@ -124,7 +124,8 @@ pub enum DumpError {
     #[error(transparent)]
     Name(#[from] NameError),
     /// The directory could not be created, or the index could not be written.
-    #[error("cannot write the dump to {}; choose a new directory on a disk with free space", directory.display())]
+    #[error("cannot write the dump to {}; choose a new directory that does not exist yet, in a \
+        writable place with free space", directory.display())]
     Write {
         /// The directory.
         directory: PathBuf,
@@ -163,7 +164,8 @@ impl Dump {
     pub fn new(management: Client, cluster: impl Into<String>) -> Self {
         Self {
             management,
-            hosted: Err("there is no client for the hosted cluster".to_owned()),
+            hosted: Err("there is no client for the hosted cluster, because access to its API \
+                was not requested".to_owned()),
             cluster: cluster.into(),
             time: Duration::from_secs(600),
             size: 2 << 30,
@@ -285,8 +287,9 @@ impl Dump {
                     ),
                     _ => (
                         Some(
-                            "the kubeconfig given for the hosted cluster is not verified: this may \
-                             be another cluster, because its clusterID cannot be compared",
+                            "the kubeconfig given for the hosted cluster was used, but this may \
+                             be another cluster: the clusterID of the HostedCluster or of the \
+                             ClusterVersion could not be read",
                         ),
                         true,
                     ),
@@ -294,7 +297,8 @@ impl Dump {
             }
         };
         if let Some(doubt) = doubt {
-            let why = format!("{doubt}; logs may contain the values of this cluster's Secrets");
+            let why = format!("{doubt}; the logs in the dump may contain unredacted values of the \
+                hosted cluster's Secrets");
             output.add_gap(format!("hostedcluster-{name}"), &why);
         }
         let hosted = hosted.filter(|_| is_wanted);

@@ -102,7 +102,8 @@ pub enum EventError {
     NoSubject(String),
     /// A permission is missing.
     #[error(
-        "no Event was written for {subject}; you need to get or list it, and to create events in its namespace"
+        "no Event was written for {subject}; writing the Event needs RBAC permission to get or \
+         list that object, and to create events in its namespace"
     )]
     Forbidden {
         /// The kind, the namespace and the name.

@@ -64,8 +64,8 @@ pub(crate) struct Gap {
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Cause {
     #[error(
-        "it selects other namespaces, but only monitors that select their own namespace are \
-        scraped"
+        "it selects other namespaces, but this tool scrapes only monitors that select their own \
+         namespace; check the monitor's spec.namespaceSelector"
     )]
     OtherNamespace,
     #[error("it sets {}, which HyperShift does not set in its monitors; remove that setting", Printable::new(.0))]
@@ -79,8 +79,9 @@ pub(crate) enum Cause {
     #[error("no pod with an IP address has the monitor's port")]
     NoPod,
     #[error(
-        "there are far more monitors, endpoints, Services or pods than a control plane has; \
-        check the number of monitors, and the endpoints and selector of this monitor"
+        "not scraped, because there are far more monitors, endpoints, Services or pods than in a \
+         normal control plane, and more than this tool accepts; check the number of monitors in \
+         the namespace, and the endpoints and selector of this monitor"
     )]
     TooMany,
 }

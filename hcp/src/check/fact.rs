@@ -86,11 +86,13 @@ impl fmt::Display for Fact {
                     )
                 }
                 Login::ExternalOidc => format!("{object}: external OIDC replaces the OAuth server"),
-                _ => format!("{object}: users come from its providers; there is no kubeadmin"),
+                _ => format!("{object}: users log in through the cluster's identity providers; \
+                    there is no kubeadmin"),
             },
             Self::RedirectUrl { object, provider, url } => {
-                let unknown = "unknown; it needs the status of the cluster, and a valid name for \
-                    the identity provider";
+                let unknown = "unknown, because the HostedCluster has no \
+                    status.oauthCallbackURLTemplate, or the name of the identity provider is not \
+                    valid";
                 let url = url.as_deref().unwrap_or(unknown);
                 format!("{object}: redirect URL of {provider}: {url}")
             }
@@ -100,8 +102,8 @@ impl fmt::Display for Fact {
             Self::Profile { object, profile, by_label } => {
                 let others = by_label.join(", ");
                 format!(
-                    "{object}: gets the TuneD profile {profile}, or, where a label matches, \
-                    {others}"
+                    "{object}: gets the TuneD profile {profile}; nodes that match the labels of a \
+                     recommend rule get one of these instead: {others}"
                 )
             }
             Self::Applied { object, applied, nodes } => {

@@ -95,7 +95,8 @@ impl Checks {
     ) -> bool {
         let Some((first, last)) = versions.iter().min().zip(versions.iter().max()) else {
             self.unreadable.push(format!(
-                "{name} is not checked: neither its image nor its status names a version"
+                "{name} is not checked: neither its image nor its status names a version; use a \
+                 release image whose tag has the version"
             ));
             return false;
         };

@@ -23,7 +23,8 @@ hcp_core::rules! {
         /// A pool has tuning, but its cluster has no Node Tuning Operator.
         NodeTuningDisabled = "node-tuning-disabled",
             "the cluster has disabled the capability NodeTuning, so no node gets this tuning",
-            "use a MachineConfig in spec.config instead";
+            "make these settings with a MachineConfig, and list its ConfigMap in the pool's \
+             spec.config";
         /// A pool asks for an older minor version than its nodes run.
         PoolDowngrade {
             /// The version of the nodes.
@@ -32,11 +33,12 @@ hcp_core::rules! {
             wanted: ReleaseVersion,
         } = "pool-downgrade",
             "the nodes ({running}) cannot go back to the older minor version of {wanted}",
-            "keep the release of the pool, or create a new pool";
+            "keep the pool's current release, or create a new pool with the older release";
         /// The image of a pool or of its cluster names no version, so the two were not compared.
         SkewUnchecked = "skew-unchecked",
             "the version skew was not checked, because the image of the pool or of its cluster names no version",
-            "put the version into the tag of each image, also before a digest";
+            "put the version into the tag of each image; with a digest, write \
+             IMAGE:VERSION@sha256:DIGEST";
         /// The source of the SR-IOV operator is not the name of a `CatalogSource`.
         SriovSource = "sriov-source",
             "this is not the name of a CatalogSource", "write a name such as redhat-operators";
@@ -82,7 +84,8 @@ hcp_core::rules! {
             "upgrade the pool to {cluster}";
         /// The input may lack the pools of a cluster.
         PoolsUnchecked = "pools-unchecked",
-            "the input has no NodePool of this cluster, so none is checked", "add its pools, if it has any";
+            "the input has no NodePool of this cluster, so none is checked", "if the cluster has \
+                NodePools, add their manifests to the input";
         /// The hosted cluster does not have the feature set of its `HostedCluster`.
         FeatureSetDiffers {
             /// The set in the `HostedCluster`.
@@ -95,7 +98,8 @@ hcp_core::rules! {
         /// The hub has no `ManagedCluster` for this cluster.
         NotImported = "not-imported",
             "the hub has no ManagedCluster with the name and the id of this cluster",
-            "import the cluster into the multicluster engine; if the hub is another cluster, name that hub";
+            "import the cluster into the multicluster engine; if the hub is another cluster, run \
+             the check again with the kubeconfig of that hub";
         /// The `ManagedCluster` has not joined, or is unavailable.
         ImportUnfinished {
             /// The first condition that is not true.

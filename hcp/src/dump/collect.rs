@@ -226,7 +226,8 @@ impl Source {
     /// Adds a gap if a namespace is missing. Its lists would be empty, without an error.
     async fn expect_namespace(&self, name: &str) {
         if self.get(&format!("/api/v1/namespaces/{name}")).await.is_none() {
-            self.add_gap(&format!("namespaces/{name}"), "cannot be read; check its name");
+            self.add_gap(&format!("namespaces/{name}"), "cannot be read; check its name, and \
+                that you may get this namespace");
         }
     }
 
@@ -261,14 +262,17 @@ impl Source {
         let (audits, logs): (Vec<_>, Vec<_>) =
             logs.into_iter().flatten().partition(|log| log.container == AUDIT);
         if !audits.is_empty() {
-            let why = "these logs repeat the commands and objects of users; get them with `oc logs` if you need them";
+            let why = "audit logs are left out on purpose, because they can contain users' \
+                commands and objects; get them with `oc logs` if you need them";
             self.add_gap(&format!("containers {AUDIT}"), why);
         }
         let (resources, namespaces): (BTreeSet<_>, BTreeSet<_>) =
             private.into_iter().flatten().partition(|it| it.contains('.'));
         if let count @ 1.. = namespaces.len() {
             let why = format!(
-                "logs and settings in {count} namespaces of users may contain secrets; name those that you need with --hosted-namespace"
+                "logs and object contents in {count} namespaces of users are left out on purpose, \
+                 because they may contain secrets; to collect a namespace in full, name it with \
+                 --hosted-namespace"
             );
             self.add_gap("namespaces", &why);
         }
@@ -349,7 +353,7 @@ impl Source {
                 Err(error) => {
                     let is_secret = query.resource.kind == "Secret";
                     let risk = if is_secret {
-                        "; logs may contain the values of these Secrets"
+                        "; the logs in the dump may contain unredacted values of these Secrets"
                     } else {
                         ""
                     };

@@ -68,7 +68,8 @@ fn stopped(workload: &Value, place: &str) -> Option<Finding> {
         object: name(workload, &workload["metadata"]),
         state: "stopped by a restore or a move".to_owned(),
         message: format!(
-            "0 of {before} pods run; if the restore or move was interrupted, run it again to resume"
+            "scaled from {before} replicas to 0 for a restore or a move of the cluster; if the \
+             restore or move was interrupted, run the same command again to resume"
         ),
         place: place.to_owned(),
     })

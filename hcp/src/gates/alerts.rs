@@ -88,13 +88,16 @@ impl Alerts {
         }
         self.unmatched_labels()
             .await
-            .unwrap_or_else(|error| vec![format!("the filter for alerts is not checked: {error}")])
+            .unwrap_or_else(|error| vec![format!("cannot verify that the alert filter can match \
+                any alert: {error}")])
     }
 
     async fn unmatched_labels(&self) -> Result<Vec<String>, PrometheusError> {
         let rules = self.api.json("v1/rules", WITHOUT_ALERTS, self.labels.is_empty()).await?;
         if rules["status"] == "success" && rules_in(&rules).next().is_none() {
-            let warning = "the server has no alerting rule, so the gate for alerts is always open; check the URL, and the rule files of that server";
+            let warning = "the Prometheus server has no alerting rule, so the gate for alerts is \
+                always open and will never stop a step; check the URL, and the rule files of that \
+                server";
             return Ok(vec![warning.to_owned()]);
         } else if self.labels.is_empty() {
             return Ok(Vec::new());
@@ -151,13 +154,17 @@ impl Alerts {
         self.check_pending(alerts, &external).await?;
         if !is_start_checked {
             tracing::warn!(
-                "a restart of the server, a rule that fails or an external label of Thanos may hide alerts, and is not checked; allow reading the rules of Prometheus, or the status of Alertmanager"
+                "the gate cannot read /api/v1/rules of Prometheus or /api/v2/status of \
+                 Alertmanager, so whether the list of alerts is complete is not checked; the \
+                 gate continues, but may miss alerts after a restart of the server, when a rule \
+                 fails, or when the filter uses an external label of Thanos; allow the gate to \
+                 read that path"
             );
         }
         // Thanos answers without the alerts of a server that it cannot reach.
         answer["warnings"][0].as_str().map_or(Ok(()), |warning| {
             Err(GateError::Unreachable(format!(
-                "alerts may be missing, because the server warns: {}",
+                "the list of alerts may be incomplete; the server sent it with this warning: {}",
                 Printable::new(warning)
             )))
         })
@@ -169,7 +176,8 @@ impl Alerts {
         let list = list
             .filter(|list| list.is_array() || (list.is_null() && answer["status"] == "success"));
         let list = list.map(items).ok_or_else(|| {
-            GateError::Closed("the answer has no list of alerts; check the URL".to_owned())
+            GateError::Closed("the server's answer has no list of alerts; check the URL of \
+                Prometheus or Alertmanager".to_owned())
         })?;
         self.none_fires(list, external)
     }
@@ -203,7 +211,8 @@ impl Alerts {
         let now = Timestamp::now();
         match restart::resent_by(&status, now) {
             Some(time) => Err(GateError::Closed(format!(
-                "Alertmanager has just started, and may lack alerts; wait until {time:.0}"
+                "Alertmanager has just started, and may not have received all firing alerts yet; \
+                 its list of alerts is not trusted until {time:.0}"
             ))),
             None => Ok(!status.is_null()),
         }
@@ -233,12 +242,13 @@ impl Alerts {
         }
         if let Some(rules) = joined(failing.iter().map(String::as_str)) {
             return Err(GateError::Closed(format!(
-                "these alerts are unknown, because their rules fail: {rules}; repair the rules, or ignore these alerts"
+                "the rules of these alerts fail, so it is unknown whether they would fire: \
+                 {rules}; repair the rules, or add these alerts to the gate's ignored alerts"
             )));
         } else if let Some(names) = joined(unevaluated.into_iter()) {
             return Err(GateError::Closed(format!(
-                "Prometheus has not evaluated these alerts yet: {names}; wait for their evaluation \
-                 interval, or ignore these alerts"
+                "Prometheus has not evaluated these alerts yet: {names}; wait for their next \
+                 evaluation, or add them to the gate's ignored alerts"
             )));
         }
         Ok(!answer.is_null())
@@ -269,7 +279,8 @@ impl Alerts {
         });
         joined(pending.into_iter().map(name_of)).map_or(Ok(()), |names| {
             Err(GateError::Closed(format!(
-                "these alerts fired before Prometheus restarted, and are pending again: {names}"
+                "these alerts fired before Prometheus restarted, and are pending again: {names}; \
+                 they count as firing until they clear"
             )))
         })
     }
@@ -328,7 +339,8 @@ impl From<Alerts> for Gate {
             if is_new.swap(false, Ordering::Relaxed) {
                 let late = |_| {
                     vec![
-                        "the filter for alerts is not checked, because the server is slow"
+                        "cannot verify that the alert filter can match any alert, because the \
+                         server did not answer in time; the gate still uses the filter"
                             .to_owned(),
                     ]
                 };

@@ -37,7 +37,8 @@ pub fn judge(cluster: &HostedCluster, answer: &Answer) -> Option<Incident> {
             ("TLS", error, "the load balancer or the router answers, but reaches no API server")
         }
         Answer::WrongCertificate(error) => {
-            ("TLS", error, "check the certificate, and that the name leads to this cluster")
+            ("TLS", error, "check the certificate that this address serves, and that the address \
+                points to this cluster and not to another server")
         }
     };
     let endpoint =

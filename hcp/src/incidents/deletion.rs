@@ -86,7 +86,8 @@ pub fn judge(chain: &Chain, now: Timestamp) -> Option<Incident> {
     let is_slow = now.duration_since(begun) >= WHOLE;
     (is_slow || now.duration_since(holder.since) >= STEP).then(|| {
         let lines =
-            ["the deletion is stuck; each object waits for the next".to_owned(), chain.to_string()];
+            ["the deletion is stuck; each object waits for the next one in this list to be \
+                deleted, so look at the last one".to_owned(), chain.to_string()];
         Incident::new(Reason::SlowDeletion, holder.object.clone(), &lines, Topic::Other)
             .since(Some(begun))
             .then(NextAction::InspectObject)
@@ -153,7 +154,8 @@ fn pause(object: &Value) -> Option<String> {
         || object["metadata"]["annotations"].get("cluster.x-k8s.io/paused").is_some();
     is_paused.then(|| {
         format!(
-            "no progress, because {} {} is paused; find out who needs the pause, and end the pause",
+            "no progress, because {} {} is paused; find out who paused it and why; the deletion \
+             cannot continue until you unpause it",
             text(&object["kind"]),
             name_of(object)
         )

@@ -167,7 +167,8 @@ fn cut_off(cluster: &HostedCluster, mut found: Incident) -> Incident {
     let own = own.find(|entry| items(&entry["names"]).iter().any(covers)).map(|entry| {
         let secret = text(&entry["servingCertificate"]["name"]);
         format!(
-            "\nyour certificate {secret} covers {host}, but kubelets trust only the cluster's CA"
+            "\npossible cause: your named certificate in Secret {secret} covers the API address \
+             {host}, but kubelets trust only the cluster's CA"
         )
     });
     found.without_advice = Some(format!("{}{}", found.message, own.as_deref().unwrap_or_default()));

@@ -59,8 +59,9 @@ pub fn judge(requests: &[Value], now: Timestamp) -> Option<Incident> {
         lines.push(format!("these nodes wait too: {}", some_of(others)));
     }
     lines.push(
-        "the log of machine-approver in the control-plane namespace says why; approve by hand only \
-         the request of a machine that you know"
+        "the log of machine-approver in the control-plane namespace says why the request is not \
+         approved; approve a request by hand only if you know that it comes from one of your \
+         machines"
             .to_owned(),
     );
     let object = ObjectName::inside("CertificateSigningRequest", name);

@@ -134,7 +134,8 @@ pub fn judge_stopped(namespace: &str, members: &[&str]) -> Option<Incident> {
     let lines = [
         format!("full volumes have stopped {}", some_of(members)),
         format!(
-            "expand {}; a full volume keeps its data, and by itself needs no restore",
+            "expand the claims {}; a full volume keeps its data, so etcd needs no restore from a \
+             backup unless something else has failed too",
             some_of(&claims)
         ),
     ];

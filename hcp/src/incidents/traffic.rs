@@ -135,7 +135,8 @@ pub fn judge(namespace: &str, increase: &Traffic, unavailable: &[FailedApi]) -> 
     let mut found = Vec::new();
     if let Some((level, count @ LEAST..)) = rejected.iter().max_by_key(|(_, count)| **count) {
         let lines = [format!(
-            "users get 429: the priority level {level} has rejected {count} requests within seconds"
+            "users get 429: the priority level {level} has rejected {count} requests in a sample \
+             of a few seconds; this is throttling by API Priority and Fairness"
         )];
         let object = ObjectName::inside("PriorityLevelConfiguration", level);
         let incident = Incident::new(Reason::RequestsFailing, object, &lines, Topic::Other);

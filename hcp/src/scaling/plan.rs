@@ -248,12 +248,13 @@ impl fmt::Display for Caution {
             }
             Self::Paused => "the pool is paused, so its nodes change only after the pause",
             Self::UnbindsHosts => {
-                "this unbinds its hosts. They boot into discovery, and any pool can then take and overwrite them"
+                "this unbinds the pool's hosts (Agents) from the cluster. They boot into the \
+                 discovery image, and any pool can then take them and overwrite their disks"
             }
             Self::OwnedByGitOps => {
-                "Argo CD, Flux or ACM owns this pool. If that tool sets the size back, this change \
-                 only replaces nodes; change the size in the manifest that the tool applies \
-                 instead"
+                "Argo CD, Flux or ACM owns this pool. If that tool sets the size back, this \
+                 change does not last, and its only effect is that nodes are deleted and created; \
+                 change the size in the manifest that the tool applies instead"
             }
             Self::InstallsHosts => "this reinstalls free hosts",
             Self::NothingRecorded => "no earlier size is recorded, so the pool stays empty; to get nodes, set spec.replicas of the NodePool",

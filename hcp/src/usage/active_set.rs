@@ -120,8 +120,8 @@ impl fmt::Display for ActiveSet {
         self.step().map_or(Ok(()), |step| {
             writeln!(
                 f,
-                "HyperShift reads the ConfigMap only if the metrics set is SRE; apply it, and then \
-                 run:\n    {step}"
+                "HyperShift reads the ConfigMap only if the metrics set is SRE; apply the \
+                 ConfigMap, and then run:\n    {step}"
             )
         })
     }

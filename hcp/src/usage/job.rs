@@ -72,8 +72,9 @@ impl PrometheusApi {
                 Ok(answer) => answer,
                 // The URL of the request is unreadable.
                 Err(PrometheusError::Request { cause, .. }) => {
-                    let remedy = "instead, you can save the /metrics of one target to a file, and \
-                        give that file as the payload";
+                    let remedy = "or, to do without this query, save the /metrics output of one \
+                        of the job's targets to a file, and give that file as the payload instead \
+                        of the job";
                     return Err(failed(
                         job,
                         format!("the query {query} has failed: {cause}; {remedy}"),

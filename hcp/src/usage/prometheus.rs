@@ -71,7 +71,8 @@ impl PrometheusApi {
         ))?;
         if !url.username().is_empty() || url.password().is_some() || url.query().is_some() {
             return Err(PrometheusError::Setting(
-                "the URL of Prometheus has credentials or parameters; give a token in a file",
+                "the URL of Prometheus has credentials or parameters; remove the user name, \
+                 password and query string from the URL; to log in, give a bearer token in a file",
             ));
         }
         let path = format!("{}/api/v1/rules", url.path().trim_end_matches('/'));

@@ -60,7 +60,8 @@ impl Change {
             is_empty = false;
         }
         if is_empty {
-            return Err(input.lacks("HostedCluster, NodePool, ConfigMap or Secret of this cluster"));
+            return Err(input.lacks("HostedCluster, NodePool, ConfigMap or Secret of this cluster (objects \
+                of other clusters or namespaces do not count)"));
         }
         Ok(change)
     }
