@@ -118,14 +118,16 @@ impl EtcdMetrics {
         };
         let m = &metrics;
         registry.register("cluster_state", "State of each cluster", m.cluster_state.clone());
-        registry.register("plan", "What each monitor does, or would do", m.plan.clone());
+        registry.register("plan", "1 for the action that is planned for each etcd cluster, even \
+            if it is not carried out", m.plan.clone());
         registry.register("member_state", "State of each member", m.member_state.clone());
         registry.register("voters", "Members that vote", m.voters.clone());
         registry.register("healthy_voters", "Healthy members that vote", m.healthy_voters.clone());
         let help = "How many more healthy voters may fail; negative without a quorum";
         registry.register("fault_tolerance", help, m.fault_tolerance.clone());
         let help =
-            "1 if a problem keeps a cluster's monitor from acting; its log names the problem";
+            "1 if a problem keeps this program from acting on an etcd cluster; the program's log \
+             names the problem";
         registry.register("blocked", help, m.blocked.clone());
         let help = "When each cluster was last probed, as Unix time";
         let seconds = || Unit::Seconds;
@@ -143,7 +145,8 @@ impl EtcdMetrics {
         );
         let help = "Revision of each member's store";
         registry.register("member_revision", help, m.member_revision.clone());
-        let help = "Duration of probes, and of the recovery steps made with them";
+        let help = "Duration of each probe of an etcd cluster, including any recovery step taken \
+            in the same round";
         registry.register_with_unit("probe", help, seconds(), m.probe.clone());
         registry.register("problems", "Probes with errors", m.problems.clone());
         metrics

@@ -272,9 +272,9 @@ fn blame_ourselves(
     }
     // A stall also prolongs the lookup.
     let why = if stalled > allowed / 4 {
-        "this process is overloaded; give it more processor time"
+        "this program is too overloaded to probe in time; give it more CPU"
     } else {
-        "the API server is too slow to return the address of the pod"
+        "the Kubernetes API server took too long to return the address of the member's pod"
     };
     let error = ProbeError::new(Kind::NotProbed, why);
     *observed = MemberObservation::unanswered(observed.name.clone(), &error);

@@ -279,7 +279,7 @@ impl Pem {
         Err(if PrivateKeyDer::from_pem_slice(&self.text).is_ok() {
             self.error(
                 "holds a private key and no certificate",
-                "the certificate and the key may be swapped; check both paths",
+                "check whether you have swapped the certificate and the key",
             )
         } else {
             self.error("holds no certificate", "give PEM with BEGIN CERTIFICATE lines")
@@ -292,7 +292,7 @@ impl Pem {
             if is_certificate {
                 self.error(
                     "holds a certificate and no private key",
-                    "the certificate and the key may be swapped; check both paths",
+                    "check whether you have swapped the certificate and the key",
                 )
             } else {
                 self.error(

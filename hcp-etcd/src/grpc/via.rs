@@ -46,7 +46,8 @@ pub(super) async fn session_in<'a>(
     };
     if status.cluster_id != cluster {
         let message = format!(
-            "the member is in cluster {}, not in {cluster}; the request was not sent",
+            "the member belongs to etcd cluster {}, not to the expected cluster {cluster}, so the \
+             request was not sent; check that its client URL leads to the right cluster",
             status.cluster_id
         );
         return Err(ApiError::new(call, name.clone(), ApiErrorKind::Replan, message));
@@ -93,7 +94,7 @@ impl Via<'_> {
             Some(listed) if listed.is_learner => Ok(Some(listed.id)),
             Some(listed) => {
                 let message = format!(
-                    "{} has the peer URL {} already and is a voter",
+                    "no learner was added, because voting member {} already has the peer URL {}",
                     listed.id, member.peer_url
                 );
                 Err(self.error(ApiErrorKind::Replan, message))

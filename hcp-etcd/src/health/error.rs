@@ -119,7 +119,8 @@ impl ProbeError {
             }
             ProbeErrorKind::Unauthorized if says("permission denied") => (
                 "the etcd user lacks a role",
-                "comparisons, snapshots and maintenance need `etcdctl user grant-role USER root`",
+                "hash comparisons between members, snapshots and maintenance need the root role; \
+                 grant it with `etcdctl user grant-role USER root`",
             ),
             ProbeErrorKind::ClientCertificateRefused if says("CertificateExpired") => (
                 "client certificate refused as expired",
@@ -198,14 +199,14 @@ impl ProbeErrorKind {
             Self::Tls => "TLS failure",
             Self::Unauthorized => "not authorized",
             Self::NoLeader => "no leader",
-            Self::LoginNeedsQuorum => "it runs without a leader, and a login needs a quorum",
+            Self::LoginNeedsQuorum => "the member has no leader, and a login needs a quorum",
             Self::Overloaded => "overloaded",
             Self::IsLearner => "refused by a learner",
             Self::CorruptCluster => "cluster is marked corrupt",
             Self::BadAnswer => "unintelligible answer",
             Self::Refused => "refused by the server",
             Self::Tunnel => "the port-forward does not work",
-            Self::OutOfReach => "its address does not work from here",
+            Self::OutOfReach => "this program has no working client URL for the member",
         }
     }
 
@@ -214,7 +215,8 @@ impl ProbeErrorKind {
     pub const fn remedy(self) -> &'static str {
         match self {
             Self::NotProbed => {
-                "check that this process can read the pods, and has processor time and file descriptors left"
+                "check that this program has enough CPU and file descriptors and, if it reaches \
+                 etcd through Kubernetes, that it can get the etcd pods from the API server"
             }
             Self::Timeout => {
                 "read the member's log, because a member that has started without a quorum answers nothing; also check that the process is not stopped or starved, and the network path"
@@ -243,14 +245,18 @@ impl ProbeErrorKind {
             Self::Unauthorized => {
                 "give a user with the right password and role (maintenance calls need the root role)"
             }
-            Self::NoLeader => "wait for an election; if none succeeds, the quorum is lost",
+            Self::NoLeader => "try again after etcd has elected a leader; if it elects none, the \
+                quorum is lost or this member is cut off, so check that the other members run and \
+                can reach it",
             Self::LoginNeedsQuorum => {
                 "bring the other members back, or authenticate without a password, with a client \
                  certificate whose common name is the etcd user"
             }
-            Self::Overloaded => "wait; the member's disk or its followers are too slow",
+            Self::Overloaded => "try again later; etcd cannot keep up with its requests, so if \
+                this lasts, check the load and the disk latency of the members",
             Self::IsLearner => "wait until the member is a voter",
-            Self::CorruptCluster => "find the member whose hash differs, and replace that member",
+            Self::CorruptCluster => "compare the members' hashes at one revision with `etcdctl \
+                endpoint hashkv`, and replace the member whose hash differs",
             Self::BadAnswer => {
                 "check that the URL is an etcd client endpoint, of an etcd version that this \
                  program supports"
