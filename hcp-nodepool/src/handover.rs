@@ -41,7 +41,9 @@ impl Handover {
             || pool.annotations().contains_key(REPLICAS)
         {
             let problem =
-                "Cluster API does not replace the machines of this pool; create another pool"
+                "the pool cannot be handed over between HyperShift and the hcp-nodepool \
+                 controller, because it has upgradeType InPlace or the annotation \
+                 hcp-nodepool/replicas; create a new pool that has neither"
                     .to_owned();
             return Err(StrategyError { pool: pool.name_any(), field: "spec.management", problem });
         }

@@ -52,7 +52,8 @@ impl Document {
         for (line, content) in (1..).zip(text.lines()) {
             let rest = content.strip_prefix("---").map(str::trim_start);
             if rest.is_some_and(|rest| !rest.is_empty() && !rest.starts_with('#')) {
-                let cause = "text follows the separator; put it on a line of its own";
+                let cause = "text follows the YAML document separator --- on the same line; move \
+                    the text to the next line";
                 return Err(document.error(line, cause));
             }
             // Go's `YAMLReader` keeps a separator that begins a document. HyperShift hashes some documents as text.
@@ -90,7 +91,8 @@ impl Document {
             }
             Ok(_) | Err(InputError { rule: InputRule::Nothing { .. }, .. }) => Err(self.empty()),
             Err(InputError { rule: InputRule::SecondDocument, place, .. }) => {
-                let cause = "a second manifest is not read; give it a ConfigMap of its own";
+                let cause = "HyperShift does not read a second manifest in this key; move the \
+                    second manifest to a ConfigMap of its own";
                 let second = Self { position: self.position + 1, ..self };
                 Err(second.error(second.line + place.line as u64, cause))
             }
@@ -110,7 +112,8 @@ impl Document {
     fn empty(&self) -> ConfigError {
         self.error(
             self.line + 1,
-            "HyperShift refuses a document without content; remove its separator",
+            "HyperShift refuses a YAML document that is empty or has only comments; remove the \
+             --- line that makes it a separate document",
         )
     }
 
@@ -159,7 +162,8 @@ impl Document {
         let fields: &'static [Field] = match self.kind() {
             (_, kind) if is_tuning != (self.key == "tuning") => {
                 let other = if is_tuning { "spec.tuningConfig" } else { "spec.config" };
-                let cause = format!("HyperShift accepts no {kind:?} here; refer to it in {other}");
+                let cause = format!("HyperShift accepts no {kind:?} in this key; put the manifest \
+                    in a ConfigMap that the NodePool lists in {other}");
                 return Err(self.error(self.line + 1, cause));
             }
             ("machineconfiguration.openshift.io/v1", "MachineConfig") => {

@@ -25,7 +25,8 @@ pub enum ConfigError {
         cause: serde_json::Error,
     },
     /// A pool refers to a `ConfigMap` that is missing.
-    #[error("NodePool {pool}: {path} refers to ConfigMap {name}, which is missing; add it")]
+    #[error("NodePool {pool}: {path} refers to ConfigMap {name}, which is missing from the input; \
+        add it")]
     Missing {
         /// The name of the pool.
         pool: String,
@@ -61,7 +62,8 @@ pub enum ConfigError {
     },
     /// One of two states lacks the hosted cluster or its SSH key, so that their changes are unknown.
     #[error(
-        "{object} is only in the old or only in the new objects; add the object to both inputs"
+        "{object} is in only one of the two inputs, so its old and new state cannot be compared; \
+         add the object to both inputs"
     )]
     OneSided {
         /// The kind and the name.

@@ -37,14 +37,14 @@ pub(crate) const FIXED: &str = "the API server refuses this change";
 const LIVE: &str = "applied to running nodes";
 const EXISTING: &str = "applied to existing machines";
 const NEW: &str = "only new nodes get it";
-const LATER: &str = "it applies to nodes that are outdated now or later";
-const PAUSED: &str = "changes made during a pause start when it ends";
+const LATER: &str = "this setting only controls how a running or later rollout updates nodes";
+const PAUSED: &str = "changes made during a pause roll out when the pause ends";
 const PLANE: &str = "it is for the control plane";
 const BY_POOL: &str = "HyperShift selects nodes by pool";
 
 /// Source: HyperShift, pull request 6285.
 const TAGS: Field = named(
-    "AWS tags, for which operators before mid-2025 replace machines,",
+    "AWS tags, whose change replaces machines if the HyperShift operator is older than mid-2025,",
     unknown("/spec/platform/aws/resourceTags"),
 );
 
@@ -131,7 +131,8 @@ pub(crate) const POOL: &[Field] = &[
     nothing("/spec/taints", NEW),
     nothing("/spec/nodeDrainTimeout", EXISTING),
     nothing("/spec/nodeVolumeDetachTimeout", EXISTING),
-    nothing("/spec/management/autoRepair", "it applies to nodes that are not ready"),
+    nothing("/spec/management/autoRepair", "this setting only decides whether nodes that are not \
+        ready get replaced"),
     nothing("/spec/management", LATER),
     nothing("/metadata/annotations/hcp-nodepool~1strategy", LATER),
     nothing("/spec/pausedUntil", PAUSED),
@@ -186,7 +187,7 @@ pub(crate) const CLUSTER: &[Field] = &[
 
 /// The static pod through which nodes reach the API server over a proxy. Its image comes with the control plane.
 pub(crate) const PROXY_POD: &[Field] =
-    &[named("image of the nodes' proxy to the API server", config("/spec"))];
+    &[named("image of the static pod that proxies each node's traffic to the API server", config("/spec"))];
 
 /// `HyperShift` adds these addresses to `noProxy` of the nodes.
 pub(crate) const NO_PROXY: &[Field] = &[config("/spec/networking/machineNetwork")];

@@ -183,7 +183,8 @@ impl Rule for Cause {
                  let that operation finish, and it ends the pause itself"
             }
             Self::HeldByRestore => {
-                "when the restore has ended, restart the kubelet, and run `hcpctl remedy release-machines <CLUSTER>`"
+                "wait until the restore has ended, then restart the kubelet on this machine, and \
+                 run `hcpctl remedy release-machines <CLUSTER>` once its Node is ready"
             }
             Self::ControlPlane { .. } => {
                 "run `hcpctl status <CLUSTER>`, and repair the control plane; the pool needs no change"
@@ -197,11 +198,15 @@ impl Rule for Cause {
                 "delete the old machines one by one, or choose a rolling update"
             }
             Self::NoController => {
-                "run the controller for this cluster, or give the pool back to HyperShift"
+                "the pool's annotation hcp-nodepool/strategy or hcp-nodepool/replicas asks for \
+                 the hcp-nodepool controller, so run that controller for this cluster; or, if the \
+                 pool has no hcp-nodepool/replicas, give it back to HyperShift: remove \
+                 hcp-nodepool/strategy, and change a replace strategy of OnDelete to \
+                 RollingUpdate"
             }
             Self::Controller { .. } => {
-                "follow the advice in this report, or read the log of the \
-                hcp-nodepool controller"
+                "follow the advice in the controller's message, or read the log of the \
+                 hcp-nodepool controller"
             }
             Self::Quota { .. } => "raise the quota, or roll with maxSurge 0 and maxUnavailable 1",
             Self::Instance { .. } => "read the log of capi-provider in the control-plane namespace",
@@ -217,13 +222,17 @@ impl Rule for Cause {
             }
             Self::NodeUnhealthy { .. } => "repair the node, or delete its machine",
             Self::Hook { .. } => {
-                "check the controller that owns the hook; removing the annotation skips its work"
+                "check the controller that owns the hook; if you remove the hook's annotation \
+                 from the Machine, the deletion goes on without that controller's work"
             }
             Self::Budget { .. } => {
-                "run more ready replicas of the pod, or correct its budget; after a nodeDrainTimeout, the pod is terminated with its node"
+                "if one PodDisruptionBudget selects the pod, run more ready replicas or correct \
+                 that budget; if several do, change them so that only one selects it; if the pool \
+                 sets nodeDrainTimeout, the pod is terminated with its node after that time"
             }
             Self::PodTerminating { .. } => {
-                "look at the pod's finalizers and grace period; if its node is dead, switch it off, and delete the pod with --force"
+                "look at the pod's finalizers and grace period; if its node is dead, power the \
+                 node off, and then delete the pod with --force"
             }
             Self::PodCompleting { .. } => {
                 "wait, or remove the label cluster.x-k8s.io/drain from the pod"
@@ -293,7 +302,8 @@ impl fmt::Display for Cause {
     /// Writes one line, whatever the objects contain.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let text = match self {
-            Self::Refused { message } => format!("HyperShift has stopped: {message}"),
+            Self::Refused { message } => format!("HyperShift has stopped updating this pool: \
+                {message}"),
             Self::ControlPlane { message } => format!("the control plane is not ready: {message}"),
             Self::Paused { by } => format!("paused by {by}"),
             Self::NotStarted => "HyperShift has not begun to roll out the spec".to_owned(),
@@ -304,7 +314,8 @@ impl fmt::Display for Cause {
             Self::ManualDeletion => {
                 "the strategy OnDelete keeps old machines until somebody deletes them".to_owned()
             }
-            Self::NoController => "no hcp-nodepool controller has reported on this spec".to_owned(),
+            Self::NoController => "no hcp-nodepool controller has reported a status for the \
+                pool's current spec".to_owned(),
             Self::Controller { message } => format!("the controller reports: {message}"),
             Self::Quota { message } => format!("a quota is used up: {message}"),
             Self::Instance { message } => format!("the instance is not ready: {message}"),
@@ -332,7 +343,8 @@ impl fmt::Display for Cause {
             Self::Termination { message } => format!("the deletion has not finished: {message}"),
             Self::Updating => "the node is being updated in place".to_owned(),
             Self::UpdateFailed { message } => format!("the update in place has failed: {message}"),
-            Self::Unexplained { message } => format!("the pool reports: {message}"),
+            Self::Unexplained { message } => format!("no cause was found; the state of the \
+                rollout is: {message}"),
             Self::HeldByRestore => {
                 "a restore keeps the machine paused until its Node is ready".to_owned()
             }

@@ -72,9 +72,10 @@ impl<'a> Comparison<'a> {
             self.differences(old, new)?
         } else {
             let why =
-                "nodes have the last configuration that HyperShift accepted, which is not known";
+                "the nodes still run the last configuration that HyperShift accepted, which this \
+                 preview cannot see, so it cannot tell whether the new one differs";
             let repair =
-                change(Effect::Unknown, "missing or broken configuration replaced", "spec", why);
+                change(Effect::Unknown, "a missing or invalid configuration is corrected", "spec", why);
             [vec![repair], self.differences(&without_config(old), &without_config(new))?].concat()
         };
         let refusal =
@@ -146,7 +147,9 @@ fn check_comparable(
     if old.annotations().get(REPLICAS).is_some_and(|it| it != "0")
         && !new.annotations().contains_key(REPLICAS)
     {
-        let problem = "without this annotation, no controller manages the machines; set the annotation to 0 first";
+        let problem = "the change removes this annotation, which would leave the pool's machines \
+            without a controller; set the annotation to 0 first, which deletes the machines, and \
+            remove it when they are gone";
         return Err(StrategyError::new(new, REPLICAS, &problem).into());
     }
     let is_refused = |pool: &NodePool| {
@@ -154,9 +157,9 @@ fn check_comparable(
         pool.annotations().get(REPLICAS).is_some_and(|it| has_own || it.parse::<u32>().is_err())
     };
     if is_refused(new) && !is_refused(old) {
-        let problem = "the hcp-nodepool controller would refuse the pool; write the number of \
-                       nodes in this annotation, keep spec.replicas at 0, and do not set \
-                       spec.autoScaling";
+        let problem = "the hcp-nodepool controller would refuse the changed pool; a pool with \
+            this annotation must have its number of nodes as the annotation's value, \
+            spec.replicas 0, and no spec.autoScaling";
         return Err(StrategyError::new(new, REPLICAS, &problem).into());
     }
     Ok(())
@@ -233,21 +236,24 @@ fn side_effects(
         changes.push(Change { effect, what, object, path: JsonPath::fields(path), why: None });
     };
     if has_rule_for_all(before, old)? && !has_rule_for_all(after, new)? {
-        let what = "nodes roll if the tuning has ever had kernel arguments, because no Tuned \
-                    `recommend` entry without `match` is left";
+        let what = "if the pool's Tuned profiles have ever set kernel arguments, nodes roll, \
+            because the change removes the last `recommend` entry that applies to all \
+            nodes (one without `match`)";
         add(Effect::Unknown, what, "spec.tuningConfig");
     }
     if self::update(old).is_ok_and(|it| it == Update::OnDelete) && update != Update::OnDelete {
         add(
             Effect::Unknown,
-            "the strategy OnDelete ends, so outdated nodes no longer wait for a manual deletion",
+            "any outdated nodes are now updated without waiting for a manual deletion, because \
+             the strategy is no longer OnDelete",
             "spec.management",
         );
     }
     if self::update(old).is_ok_and(|it| it == Update::BlueGreen) && update != Update::BlueGreen {
         add(
             Effect::Unknown,
-            "old nodes that are kept for a rollback are deleted",
+            "any old nodes that are kept for a rollback are deleted, because the strategy is no \
+             longer blueGreen",
             "metadata.annotations",
         );
     }
@@ -260,11 +266,13 @@ fn side_effects(
         old.is_some() && old != new && new.as_deref() != Some("true")
     };
     if pauses(before, old).into_iter().zip(pauses(after, new)).any(may_end) {
-        add(Effect::Unknown, "changes that were made during the pause begin", "spec.pausedUntil");
+        add(Effect::Unknown, "spec.pausedUntil changed, so the pause may end, and any changes \
+            made during the pause then roll out", "spec.pausedUntil");
     }
     let is_in_place = |update| matches!(update, Update::InPlace { .. });
     if self::update(old).is_ok_and(is_in_place) && !is_in_place(update) {
-        let what = "updates in place end, so machines that were created with earlier settings are replaced";
+        let what = "machines that were created with earlier settings are replaced, because the \
+            strategy is no longer inPlace";
         add(effect(Reach::Machine, update).0, what, "metadata.annotations");
     }
     if new.annotations().contains_key(REPLICAS)

@@ -42,7 +42,8 @@ hcp_core::rules! {
             expected: String,
         } = "profile-other",
             "the node gets profile {chosen}, not {expected}",
-            "read the condition ValidTuningConfig of the pool, and compare the Tuneds in the hosted cluster";
+            "read the condition ValidTuningConfig of the pool, and compare the Tuned objects in \
+             the hosted cluster with those in the pool's spec.tuningConfig";
         /// `TuneD` has not applied the latest version of the profile.
         NotApplied {
             /// The profile.
@@ -51,7 +52,8 @@ hcp_core::rules! {
             cause: String,
         } = "profile-not-applied",
             "profile {profile} is not applied: {cause}",
-            "wait, or read the log of the node's pod in openshift-cluster-node-tuning-operator";
+            "wait, or read the log of the node's tuned pod in the hosted cluster's namespace \
+             openshift-cluster-node-tuning-operator";
         /// `TuneD` has reported errors.
         Degraded {
             /// The profile.

@@ -15,7 +15,8 @@ hcp_core::rules! {
             by_priority: u64,
         } = "profile-hidden",
             "no node gets profile {profile} (priority {priority}), because {by} (priority {by_priority}) comes first",
-            "give {profile} a lower priority number than {by}, or remove it";
+            "give {profile} a lower priority number than {by}, or remove the `recommend` entry of \
+             {profile}";
         /// Two profiles of one hosted cluster have one name and different content.
         SameName {
             /// The name.
@@ -46,12 +47,14 @@ hcp_core::rules! {
             /// The profile.
             profile: String,
         } = "profile-arguments-ignored",
-            "HyperShift ignores the kernel arguments of profile {profile}, because labels select it",
-            "remove `match` from the profile's `recommend` entry, and give these nodes a pool of \
-             their own";
+            "HyperShift ignores the kernel arguments of profile {profile}, because the profile is \
+             assigned by labels and not to the whole pool",
+            "put the nodes that need the profile in a pool of their own, and remove `match` from \
+             the profile's `recommend` entry";
         /// A pool may have one `KubeletConfig` or `PerformanceProfile`.
         SeveralKubeletConfigs = "several-kubelet-configs",
-            "the pool has more than one KubeletConfig or PerformanceProfile, and HyperShift stops all its updates",
+            "the pool has more than one KubeletConfig or PerformanceProfile in total, so \
+             HyperShift stops all updates of the pool",
             "merge them into one KubeletConfig or PerformanceProfile";
     }
 }
