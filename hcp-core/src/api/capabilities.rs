@@ -31,7 +31,7 @@ string_enum! {
 #[schemars(extend("x-kubernetes-validations" = cel(&[
     ("self == oldSelf", "capabilities is immutable"),
     ("!has(self.enabled) || !has(self.disabled) || !self.enabled.exists(c, c in self.disabled)",
-     "a capability is enabled or disabled, not both"),
+     "a capability cannot be in both enabled and disabled"),
 ])))]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
@@ -50,7 +50,7 @@ pub struct Capabilities {
         "x-kubernetes-validations" = cel(&[
             ("self == oldSelf", "disabled is immutable"),
             ("!('Ingress' in self) || 'Console' in self",
-             "Ingress can be disabled only together with Console"),
+             "to disable Ingress, you must also disable Console"),
         ])
     ))]
     pub disabled: Option<Vec<OptionalCapability>>,

@@ -59,7 +59,7 @@ pub struct ManagedEtcdSpec {
     /// The storage.
     #[schemars(extend("x-kubernetes-validations" = cel(&[(
         "has(self.restoreSnapshotURL) == has(oldSelf.restoreSnapshotURL)",
-        "restoreSnapshotURL is set when a cluster is created, or never",
+        "restoreSnapshotURL cannot be added or removed after the cluster is created",
     )])))]
     pub storage: ManagedEtcdStorageSpec,
     /// The fields that this crate does not model.
@@ -86,7 +86,7 @@ pub struct ManagedEtcdStorageSpec {
         extend("x-kubernetes-list-type" = "set", "x-kubernetes-validations" = cel(&[
             ("self == oldSelf", "restoreSnapshotURL is immutable"),
             ("self.all(url, url.matches('^(https|s3)://'))",
-             "a snapshot's URL begins with https:// or s3://"),
+             "a snapshot's URL must begin with https:// or s3://"),
         ]))
     )]
     pub restore_snapshot_url: Option<Vec<String>>,

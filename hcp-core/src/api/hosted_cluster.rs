@@ -69,15 +69,17 @@ string_enum! {
     transform = structural,
     extend("x-kubernetes-validations" = cel(&[
         ("size(self.services) >= (self.platform.type == 'IBMCloud' ? 3 : 4)",
-         "services has at least 4 entries, or 3 on IBMCloud"),
+         "services must have at least 4 entries, or at least 3 on IBMCloud"),
         ("self.platform.type == 'IBMCloud' || self.services == oldSelf.services",
          "services is immutable"),
         ("self.platform.type != 'Azure' || ['Konnectivity', 'Ignition'].all(name, self.services.exists(s, \
           s.service == name && s.servicePublishingStrategy.type == 'Route'))",
-         "Azure publishes Konnectivity and Ignition by Route"),
+         "Azure publishes Konnectivity and Ignition only by Route, so services must list both \
+          with servicePublishingStrategy.type Route"),
         ("self.platform.type != 'Azure' || self.services.exists(s, s.service == 'OAuthServer' && \
           s.servicePublishingStrategy.type in ['Route', 'LoadBalancer'])",
-         "Azure publishes OAuthServer by Route or LoadBalancer"),
+         "on Azure, services must list OAuthServer with servicePublishingStrategy.type Route or \
+          LoadBalancer"),
         ("has(self.issuerURL) || !has(self.serviceAccountSigningKey)",
          "serviceAccountSigningKey needs issuerURL"),
         ("!has(oldSelf.clusterID) || has(self.clusterID)", "clusterID cannot be removed"),
@@ -100,7 +102,7 @@ pub struct HostedClusterSpec {
         length(min = 36, max = 36),
         extend("x-kubernetes-validations" = cel(&[
             ("self.matches('[a-fA-F0-9]{8}(-[a-fA-F0-9]{4}){3}-[a-fA-F0-9]{12}')",
-             "clusterID is a UUID"),
+             "clusterID must be a UUID"),
             (ONCE, "clusterID is immutable"),
         ]))
     )]
@@ -111,7 +113,7 @@ pub struct HostedClusterSpec {
         length(min = 1, max = 253),
         extend("x-kubernetes-validations" = cel(&[
             ("self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')",
-             "infraID consists of a-z, 0-9 and -, without - at either end"),
+             "infraID must consist of a-z, 0-9 and '-', and must not begin or end with '-'"),
             (ONCE, "infraID is immutable"),
         ]))
     )]
@@ -120,7 +122,7 @@ pub struct HostedClusterSpec {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("x-kubernetes-validations" = cel(&[(
         "isURL(self)",
-        "updateService is an absolute URL",
+        "updateService must be an absolute URL",
     )])))]
     pub update_service: Option<String>,
     /// The update channel, for example `stable-4.15`.
@@ -135,7 +137,7 @@ pub struct HostedClusterSpec {
         length(max = 253),
         extend("x-kubernetes-validations" = cel(&[(
             DOMAIN_OR_EMPTY,
-            "kubeAPIServerDNSName is a domain name, or empty",
+            "kubeAPIServerDNSName must be a domain name, or empty",
         )]))
     )]
     pub kube_api_server_dns_name: Option<String>,
@@ -180,7 +182,7 @@ pub struct HostedClusterSpec {
             "default" = "https://kubernetes.default.svc",
             "x-kubernetes-validations" = cel(&[
                 ("self == oldSelf", "issuerURL is immutable"),
-                ("isURL(self)", "issuerURL is an absolute URL"),
+                ("isURL(self)", "issuerURL must be an absolute URL"),
             ])
         )
     )]
@@ -226,7 +228,7 @@ pub struct HostedClusterSpec {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("x-kubernetes-validations" = cel(&[(
         "size(self) <= 20",
-        "nodeSelector has at most 20 entries",
+        "nodeSelector must have at most 20 entries",
     )])))]
     pub node_selector: Option<BTreeMap<String, String>>,
     /// The tolerations of the control plane's pods.
@@ -270,7 +272,7 @@ pub struct ImageContentSource {
 /// The rule of HyperShift's CRD for `pausedUntil`. It also accepts values that do not pause.
 pub(super) const PAUSED_UNTIL: &str = r"self in ['true', 'false', 'True', 'False'] || self.matches('^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}')";
 pub(super) const PAUSED_UNTIL_MESSAGE: &str =
-    "pausedUntil is an RFC 3339 time, or true, True, false or False";
+    "pausedUntil must be an RFC 3339 time, or one of true, True, false and False";
 
 impl HostedCluster {
     /// Returns the conditions of the status.

@@ -45,7 +45,7 @@ use crate::{Other, Time};
     transform = structural,
     extend("x-kubernetes-validations" = cel(&[
         ("size(self.services) >= (self.platform.type == 'IBMCloud' ? 3 : 4)",
-         "services has at least 4 entries, or 3 on IBMCloud"),
+         "services must have at least 4 entries, or at least 3 on IBMCloud"),
         ("!has(oldSelf.secretEncryption) || has(self.secretEncryption)",
          "secretEncryption cannot be removed"),
     ]))
@@ -116,7 +116,7 @@ pub struct HostedControlPlaneSpec {
         length(max = 253),
         extend("x-kubernetes-validations" = cel(&[(
             DOMAIN_OR_EMPTY,
-            "kubeAPIServerDNSName is a domain name, or empty",
+            "kubeAPIServerDNSName must be a domain name, or empty",
         )]))
     )]
     pub kube_api_server_dns_name: Option<String>,

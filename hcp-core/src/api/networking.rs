@@ -24,9 +24,9 @@ string_enum! {
     ("self.clusterNetwork.all(c, self.serviceNetwork.all(s, c.cidr != s.cidr)) && \
       (!has(self.machineNetwork) || self.machineNetwork.all(m, \
       self.clusterNetwork.all(c, m.cidr != c.cidr) && self.serviceNetwork.all(s, m.cidr != s.cidr)))",
-     "machineNetwork, clusterNetwork and serviceNetwork have no CIDR in common"),
+     "the same CIDR must not be in more than one of machineNetwork, clusterNetwork and serviceNetwork"),
     ("!has(self.allocateNodeCIDRs) || self.allocateNodeCIDRs != 'Enabled' || self.networkType == 'Other'",
-     "allocateNodeCIDRs is Enabled only when networkType is Other"),
+     "allocateNodeCIDRs can be Enabled only when networkType is Other"),
 ])))]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
@@ -147,7 +147,7 @@ pub struct DnsSpec {
     #[schemars(
         length(max = 253),
         extend("x-kubernetes-validations" = cel(&[
-            (DOMAIN_OR_EMPTY, "baseDomain is a domain name, or empty"),
+            (DOMAIN_OR_EMPTY, "baseDomain must be a domain name, or empty"),
             (ONCE, "baseDomain is immutable"),
         ]))
     )]
@@ -157,7 +157,7 @@ pub struct DnsSpec {
     #[schemars(
         length(max = 253),
         extend("x-kubernetes-validations" = cel(&[
-            (DOMAIN_OR_EMPTY, "baseDomainPrefix is a domain name, or empty"),
+            (DOMAIN_OR_EMPTY, "baseDomainPrefix must be a domain name, or empty"),
             ("self == oldSelf", "baseDomainPrefix is immutable"),
         ]))
     )]
@@ -189,7 +189,7 @@ const SERVICE_NETWORK: &str = "172.31.0.0/16";
 pub(super) const ONCE: &str = "oldSelf == '' || self == oldSelf";
 /// The rule for a domain name, or an empty string.
 pub(super) const DOMAIN_OR_EMPTY: &str = r"self == '' || self.matches('^[a-zA-Z0-9-]+$') || self.matches('^([a-zA-Z0-9-]+\\.)+[a-zA-Z]{2,}$')";
-const CIDR_MESSAGE: &str = "a network is written as in 192.168.1.0/24 or 2001:db8::/64";
+const CIDR_MESSAGE: &str = "must be a CIDR, such as 192.168.1.0/24 or 2001:db8::/64";
 
 fn each_is_a_network(schema: &mut Schema) {
     if let Some(Value::Object(items)) = schema.get_mut("items") {

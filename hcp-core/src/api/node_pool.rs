@@ -43,7 +43,7 @@ string_enum! {
     status = "NodePoolStatus",
     derive = "PartialEq",
     attr = "non_exhaustive",
-    doc = "A group of equal nodes of a hosted cluster.",
+    doc = "A group of worker nodes of a hosted cluster that share one configuration.",
     scale(spec_replicas_path = ".spec.replicas", status_replicas_path = ".status.replicas"),
     printcolumn = r#"{"name": "Cluster", "type": "string", "jsonPath": ".spec.clusterName", "description": "The hosted cluster"}"#,
     printcolumn = r#"{"name": "Desired Nodes", "type": "integer", "jsonPath": ".spec.replicas", "description": "The desired number of nodes"}"#,
@@ -61,12 +61,12 @@ string_enum! {
         ("!has(oldSelf.arch) || has(self.arch)", "arch cannot be removed"),
         ("self.arch != 'arm64' || has(self.platform.aws) || has(self.platform.azure) || \
           has(self.platform.agent) || self.platform.type in ['GCP', 'None']",
-         "arm64 is for AWS, Azure, Agent, GCP and None only"),
+         "arch arm64 is for the platforms AWS, Azure, Agent, GCP and None only"),
         ("self.arch != 's390x' || has(self.platform.kubevirt)", "s390x is for KubeVirt only"),
         ("!has(self.replicas) || !has(self.autoScaling)",
          "replicas and autoScaling cannot both be set"),
         ("!has(self.autoScaling) || self.autoScaling.min > 0 || self.platform.type in ['AWS', 'Azure']",
-         "autoScaling.min is 0 on AWS and Azure only"),
+         "autoScaling.min is 0, which only AWS and Azure allow; set it to 1 or more"),
     ]))
 )]
 #[serde(rename_all = "camelCase")]
@@ -78,7 +78,7 @@ pub struct NodePoolSpec {
         extend("x-kubernetes-validations" = cel(&[
             ("self == oldSelf", "clusterName is immutable"),
             ("self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')",
-             "clusterName consists of a-z, 0-9 and -, without - at either end"),
+             "clusterName must consist of a-z, 0-9 and '-', and must not begin or end with '-'"),
         ]))
     )]
     pub cluster_name: String,
@@ -144,7 +144,9 @@ pub struct Taint {
         length(min = 1, max = 253),
         extend("x-kubernetes-validations" = cel(&[(
             r"self.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')",
-            "the key of a taint is a word of at most 63 characters, or a DNS name, / and such a word",
+            "the key of a taint must be NAME or PREFIX/NAME; PREFIX must be a DNS name in lower \
+             case; NAME must have at most 63 letters, digits, '-', '_' or '.', and begin and end \
+             with a letter or a digit",
         )]))
     )]
     pub key: String,
@@ -154,7 +156,8 @@ pub struct Taint {
         length(max = 253),
         extend("x-kubernetes-validations" = cel(&[(
             "self.matches('^(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])?$')",
-            "the value of a taint has letters and digits at both ends, and -, _ and . between them",
+            "the value of a taint must be empty, or consist of letters, digits, '-', '_' and '.', \
+             and begin and end with a letter or a digit",
         )]))
     )]
     pub value: Option<String>,

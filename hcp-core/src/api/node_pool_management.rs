@@ -111,7 +111,7 @@ pub struct InPlaceUpgrade {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(extend("x-kubernetes-validations" = cel(&[(
     "self.max >= self.min",
-    "autoScaling.max is not below autoScaling.min",
+    "autoScaling.max must not be less than autoScaling.min",
 )])))]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]

@@ -59,7 +59,7 @@ pub struct NodeVersion {
         length(min = 1, max = 64),
         extend("x-kubernetes-validations" = cel(&[(
             r"self.matches('^[0-9]+\\.[0-9]+\\.[0-9]+')",
-            "ocpVersion begins with three numbers, as in 4.15.3",
+            "ocpVersion must begin with three numbers, as in 4.15.3",
         )]))
     )]
     pub ocp_version: String,
@@ -68,7 +68,7 @@ pub struct NodeVersion {
         length(min = 1, max = 64),
         extend("x-kubernetes-validations" = cel(&[(
             r"self.matches('^v?[0-9]+\\.[0-9]+\\.[0-9]+')",
-            "kubeletVersion begins with three numbers, as in v1.28.6",
+            "kubeletVersion must begin with three numbers, as in v1.28.6",
         )]))
     )]
     pub kubelet_version: String,

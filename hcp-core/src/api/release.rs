@@ -18,7 +18,8 @@ pub struct Release {
         length(min = 1, max = 253),
         extend("x-kubernetes-validations" = cel(&[(
             r"self.matches('^\\w\\S+$')",
-            "a release image starts with a letter, a digit or _, and has no blanks",
+            "a release image must start with a letter, a digit or '_', have at least 2 \
+             characters, and contain no white space",
         )]))
     )]
     pub image: String,

@@ -93,7 +93,7 @@ pub struct NodePortPublishingStrategy {
         length(min = 1, max = 253),
         extend("x-kubernetes-validations" = cel(&[(
             NODE_ADDRESS,
-            "address is a host name, an IPv4 or an IPv6 address",
+            "address must be a host name, an IPv4 address or an IPv6 address",
         )]))
     )]
     pub address: String,
@@ -116,7 +116,7 @@ pub struct HostnamePublishingStrategy {
         length(min = 1, max = 253),
         extend("x-kubernetes-validations" = cel(&[(
             r"self.matches('^([a-zA-Z0-9-]+\\.)+[a-zA-Z]{2,}$')",
-            "hostname is a domain name of at least two labels",
+            "hostname must be a domain name with at least one dot, such as api.example.com",
         )]))
     )]
     pub hostname: Option<String>,
