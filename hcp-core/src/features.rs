@@ -107,7 +107,8 @@ rules! {
             "use it only on clusters that you can delete";
         /// Features are listed, but the set ignores them.
         CustomIgnored = "feature-set-custom-ignored",
-            "only the feature set CustomNoUpgrade reads this list", "remove the list";
+            "customNoUpgrade has no effect unless featureSet is CustomNoUpgrade",
+            "remove customNoUpgrade";
         /// The set `CustomNoUpgrade` has no features.
         CustomWithoutFeatures = "feature-set-custom-without-features",
             "CustomNoUpgrade without features changes nothing, and can never be changed",

@@ -26,8 +26,8 @@ pub enum NameError {
     },
     /// The namespace of the control plane would be too long.
     #[error(
-        "control plane namespace \"{value}\" has {length} bytes, 63 are allowed; \
-         shorten the name of the HostedCluster or of its namespace",
+        "the name of the control plane namespace, \"{value}\", has {length} bytes, but at most 63 \
+         are allowed; shorten the name of the HostedCluster or of its namespace",
         length = value.len()
     )]
     TooLong {

@@ -39,8 +39,8 @@ pub struct Operator {
 pub enum OperatorError {
     /// The supported versions of this operator are not known to this crate.
     #[error(
-        "the versions that operator {0} supports are not known here; \
-         read them from its ConfigMap {SUPPORTED_VERSIONS}"
+        "this program has no built-in list of the OpenShift versions that HyperShift operator {0} \
+         supports; read them from the operator's ConfigMap {SUPPORTED_VERSIONS}"
     )]
     Unknown(Minor),
     /// The `ConfigMap` has no list of versions.

@@ -16,7 +16,10 @@ pub enum UserAgentError {
     #[error("the user agent is not one line of ASCII; write NAME/VERSION")]
     Invalid,
     /// The process has a user agent already.
-    #[error("a user agent is installed already; install one only at the start of the program")]
+    #[error(
+        "the user agent of this process is already set; call user_agent::install only once, \
+        at the start of the program"
+    )]
     Installed,
 }
 

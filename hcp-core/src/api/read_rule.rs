@@ -15,7 +15,8 @@ crate::rules! {
             "apiVersion or kind is missing", "read the objects again, because the input may be truncated";
         /// The API server sent only a part of the list.
         Incomplete = "incomplete-list",
-            "the list is only the first of several pages", "add the other pages";
+            "the list is incomplete: metadata.continue is set, so the API server has more objects",
+            "save the whole list, for example with kubectl get -o yaml, and use that as the input";
         /// The same object was read before.
         Duplicate = "duplicate",
             "the input has this object more than once", "keep only the newest version";
@@ -49,7 +50,9 @@ crate::rules! {
             item: String,
         } = "v1alpha1-item",
             "{item:?} is not a configuration object that v1beta1 knows",
-            "use objects of config.openshift.io/v1";
+            "remove this item, or correct it: apiVersion must be config.openshift.io/v1, and kind \
+             one of APIServer, Authentication, FeatureGate, Image, Ingress, Network, OAuth, \
+             Proxy, Scheduler";
         /// A `v1alpha1` field names a Secret with credentials, where `v1beta1` has the ARN of a role.
         AlphaCredentials {
             /// The field of `v1beta1`.

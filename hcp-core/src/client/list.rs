@@ -25,7 +25,8 @@ const FIELD_BYTES: usize = 64;
 #[non_exhaustive]
 pub enum ListError {
     /// An object does not fit its type.
-    #[error("{} cannot be read: {}; correct or delete that object", Printable(.object), Printable(.problem))]
+    #[error("{} cannot be read, because this program cannot parse the object: {}; correct or \
+        delete that object", Printable(.object), Printable(.problem))]
     Unreadable {
         /// Its name, after its namespace if it has one.
         object: String,
@@ -33,7 +34,9 @@ pub enum ListError {
         problem: String,
     },
     /// The objects are too many or too large.
-    #[error("the listed objects exceed the limit of {} MiB; the largest one so far is {}; delete or shrink objects", .limit / MIB, Printable(.largest))]
+    #[error("the listed objects exceed the limit of {} MiB; the largest one so far is {}; this \
+        program reads no more for one list, so delete objects of this kind that you do not need, \
+        or make them smaller", .limit / MIB, Printable(.largest))]
     TooLarge {
         /// The limit in bytes.
         limit: usize,
@@ -41,7 +44,8 @@ pub enum ListError {
         largest: String,
     },
     /// The answer for a single object is too long.
-    #[error("one object has more than {} MiB; delete or shrink it", 4 * PAGE_BYTES / MIB)]
+    #[error("one object has more than {} MiB, which is the most that this program reads, so its \
+        name is unknown; find that object, and delete it or make it smaller", 4 * PAGE_BYTES / MIB)]
     ObjectTooLarge,
 }
 

@@ -95,7 +95,7 @@ fn syntax(error: &ScanError) -> InputRule {
     match error.kind() {
         ErrorKind::RecursionLimitExceeded => InputRule::TooDeep,
         ErrorKind::UnexpectedCharacter { .. } => {
-            InputRule::Syntax { cause: "this character needs quotes or an escape".to_owned() }
+            InputRule::Syntax { cause: "unexpected character: quote or escape it".to_owned() }
         }
         kind => InputRule::Syntax { cause: kind.to_string() },
     }

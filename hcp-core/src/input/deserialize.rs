@@ -120,7 +120,7 @@ impl<'a> Deserializer<'a> for Reader<'a> {
         match (self.0.scalar(), self.0.entries()) {
             (Some(name), _) => visitor.visit_enum(StrDeserializer::new(name)),
             (None, entry @ [_]) => visitor.visit_enum(MapAccessDeserializer::new(Entries(entry))),
-            _ => Err(Mistake::custom("expected a name, or a map with one key")),
+            _ => Err(Mistake::custom("expected one option, as a name or as a map with one key")),
         }
     }
 

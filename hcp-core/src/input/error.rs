@@ -67,7 +67,9 @@ crate::rules! {
         /// Two objects follow each other without a separator.
         NoSeparator = "no-separator", "a second object begins in the same document", "put a line with --- before the second object";
         /// The API server sent only a part of the list.
-        Incomplete = "incomplete-list", "the list is only the first of several pages", "add the other pages";
+        Incomplete = "incomplete-list",
+            "the list is incomplete: metadata.continue is set, so the API server has more objects",
+            "save the whole list, for example with kubectl get -o yaml, and use that as the input";
         /// The input has nothing that can be used.
         Nothing {
             /// The thing that is needed.
@@ -89,7 +91,7 @@ crate::rules! {
             /// The kind and the name of the outer object.
             wrapper: String,
         } = "wrapped", "this part of {wrapper} cannot be checked",
-            "use the objects that {wrapper} creates as the input instead";
+            "get the objects that {wrapper} creates, and use those as the input instead";
         /// A value does not fit its type.
         Value {
             /// A description of the problem.

@@ -280,8 +280,8 @@ impl Findings<'_> {
         if !has_token(url.query) {
             let escaped = url.query.to_ascii_lowercase().contains("%7b");
             let hint = match (has_token(text), escaped) {
-                (true, _) => "; the URL has the placeholder outside its query",
-                (false, true) => "; the placeholder in the URL is escaped",
+                (true, _) => "; a placeholder only works after the \"?\" of the URL",
+                (false, true) => "; a placeholder does not work with %7B in place of \"{\"",
                 (false, false) => "",
             };
             self.refuse(path.clone(), OAuthRule::NoToken { hint });

@@ -53,7 +53,7 @@ pub(super) fn hint(field: &str, member: Option<&'static str>, inside: Inside) ->
             }
         }
         Inside::Member if OF_PROVIDER.contains(&field) => {
-            "; move it one level up, to the provider".to_owned()
+            "; it belongs one level up, next to the provider's name and type".to_owned()
         }
         Inside::Member => meant(field, own.iter()),
         Inside::Elsewhere => String::new(),

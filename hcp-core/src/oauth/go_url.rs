@@ -88,7 +88,7 @@ fn check_host(host: &str) -> Result<(), &'static str> {
         return Err("the port is not a number");
     }
     if name.contains(':') && !host.starts_with('[') {
-        return Err("the host has several colons; write an IPv6 address in brackets");
+        return Err("the host has several colons, but is not an IPv6 address in brackets");
     }
     let allowed = |byte: u8| {
         byte >= 0x80 || byte.is_ascii_alphanumeric() || b"-._~!$&'()*+,;=:<>\"".contains(&byte)

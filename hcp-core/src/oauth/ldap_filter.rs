@@ -10,7 +10,7 @@ pub(super) fn check(filter: &str) -> Result<(), &'static str> {
     }
     match parenthesized(filter.as_bytes(), 0)? {
         [] => Ok(()),
-        _ => Err("something follows the last \")\" of the filter"),
+        _ => Err("there is text after the \")\" that closes the filter"),
     }
 }
 
@@ -56,7 +56,7 @@ fn item(text: &[u8]) -> Result<&[u8], &'static str> {
     loop {
         rest = match rest {
             [] | [b')', ..] => return Ok(rest),
-            [b'(', ..] => return Err("a \"(\" in a value of the filter must be written as \\28"),
+            [b'(', ..] => return Err("a \"(\" in a value of the filter is not escaped as \\28"),
             [b'\\', high, low, after @ ..]
                 if high.is_ascii_hexdigit() && low.is_ascii_hexdigit() =>
             {

@@ -89,7 +89,7 @@ pub enum LdapUrlError {
     #[error("OpenShift does not support the extension \"{0}\"")]
     Extension(String),
     /// The URL has too many parts.
-    #[error("the URL has too many parts; write a \"?\" in the filter as %3F")]
+    #[error("the URL has too many \"?\" (inside the filter, escape \"?\" as %3F)")]
     Parts,
 }
 

@@ -78,21 +78,21 @@ impl fmt::Display for OAuthCheck {
             let colon = if condition.errors.is_empty() { "" } else { ": " };
             writeln!(
                 f,
-                "  HyperShift reports {}{colon}{}",
+                "  HyperShift is expected to report {}{colon}{}",
                 condition.reason(),
                 Printable::new(&condition.aggregate())
             )?;
         }
         let login = match self.login {
             Login::Kubeadmin => "no OAuth configuration: kubeadmin is the only user",
-            Login::Providers => "kubeadmin is removed",
+            Login::Providers => "kubeadmin is removed by HyperShift, because oauth is set",
             Login::ExternalOidc => "external OIDC: no OAuth server and no kubeadmin",
         };
         writeln!(f, "  {login}")?;
         for (provider, url) in &self.redirect_urls {
-            let url = url
-                .as_deref()
-                .unwrap_or("unknown; it needs status.oauthCallbackURLTemplate and a valid name");
+            let url = url.as_deref().unwrap_or(
+                "unknown; it needs status.oauthCallbackURLTemplate and a valid provider name",
+            );
             writeln!(f, "  redirect URL of {}: {}", Printable::new(provider), Printable::new(url))?;
         }
         Ok(())

@@ -10,7 +10,10 @@ const NAME: &str = "[identity-provider-name]";
 #[non_exhaustive]
 pub enum RedirectError {
     /// The template has no placeholder for the name.
-    #[error("the template \"{0}\" does not contain {NAME}; use status.oauthCallbackURLTemplate")]
+    #[error(
+        "the template \"{0}\" does not contain {NAME}; use status.oauthCallbackURLTemplate of \
+        the HostedCluster as the template"
+    )]
     NoPlace(String),
     /// The result is not a valid URL.
     #[error(

@@ -81,7 +81,8 @@ crate::rules! {
             /// The type.
             kind: String,
         } = "member-of-another-type",
-            "the type is {kind}, but these settings are for another type; HyperShift can copy the wrong Secrets",
+            "the type is {kind}, but these settings are for another type, so HyperShift may give \
+             the OAuth server the wrong Secrets",
             "remove these settings, or move them to a separate provider";
         /// The mapping method does not exist. The OAuth server does not start.
         MappingUnknown {
@@ -91,7 +92,7 @@ crate::rules! {
             hint: &'static str,
         } = "mapping-unknown",
             "the mapping method \"{method}\" does not exist, so the OAuth server does not start{hint}",
-            "use claim, lookup or add";
+            "set mappingMethod to claim, lookup or add";
         /// Somebody must create users and identities.
         LookupNeedsIdentities = "lookup-needs-identities",
             "with the method lookup, a user can only log in after you create a User, an Identity and a UserIdentityMapping",
@@ -127,7 +128,7 @@ crate::rules! {
         /// The issuer ends with a slash.
         IssuerSlash = "issuer-slash",
             "an issuer cannot end with \"/\"",
-            "remove the slash; the issuer must be equal to the claim iss of the provider's tokens";
+            "remove the slash; the issuer must equal the \"iss\" claim in the provider's tokens";
 
         /// The name of the Secret or `ConfigMap` is not valid.
         ReferenceName {
@@ -178,7 +179,8 @@ crate::rules! {
         /// `HyperShift` uses one name for two volumes, and Kubernetes refuses the Deployment of the OAuth server.
         TlsVolumeClash = "tls-volume-clash",
             "HyperShift uses the same volume name for certificate and key of a BasicAuth provider, so Kubernetes refuses the Deployment of the OAuth server",
-            "remove the client certificate; ignore this only if your version of HyperShift has fixed the name";
+            "remove tlsClientCert and tlsClientKey, unless your version of HyperShift gives the \
+             two volumes different names";
 
         /// Both organizations and teams are set.
         OrganizationsAndTeams = "organizations-and-teams",
@@ -190,7 +192,8 @@ crate::rules! {
             /// The fields that restrict the login.
             restriction: &'static str,
         } = "open-to-all",
-            "everybody with an account of {service} could log in, which OpenShift only accepts with the mapping method lookup",
+            "anybody with a {service} account could log in, and OpenShift refuses such a provider \
+             unless mappingMethod is lookup",
             "set {restriction}";
         /// The name of the organization is not valid.
         Organization {
@@ -205,7 +208,8 @@ crate::rules! {
         } = "team", "\"{text}\" is not the name of a team", "write it as organization/team";
         /// The host name is that of the public GitHub.
         HostnameOfGitHub = "hostname-of-github",
-            "hostname is only for GitHub Enterprise, not for the public GitHub", "remove it; github.com is the default";
+            "hostname is only for GitHub Enterprise, not for the public GitHub",
+            "remove hostname; github.com is the default";
         /// The host name is not valid.
         Hostname {
             /// The text.
@@ -238,7 +242,8 @@ crate::rules! {
             name: String,
         } = "reserved-parameter",
             "the OAuth server sets the parameter {name} itself",
-            "remove it; use extraScopes for scopes";
+            "remove the parameter from extraAuthorizeParameters; to ask for more scopes, use \
+             extraScopes";
         /// The name of a claim, an attribute or a header is empty.
         NameEmpty = "name-empty", "the name is empty", "remove it";
         /// A value is used instead of the name of a claim.
@@ -247,7 +252,7 @@ crate::rules! {
             text: String,
         } = "claim-is-value",
             "\"{text}\" looks like a value, not like the name of a claim",
-            "write the name of the claim, as in email";
+            "write the name of the claim, such as \"email\"";
 
         /// Both URLs of the proxy are missing.
         NoRedirect = "no-redirect",
@@ -284,7 +289,7 @@ crate::rules! {
         /// The URL asks for TLS, but `insecure` is set.
         LdapsInsecure = "ldaps-insecure",
             "insecure is set, but a URL with ldaps always uses TLS",
-            "set insecure to false, or use ldap";
+            "set insecure to false, or begin the URL with ldap:// to connect without TLS";
         /// A certificate authority is set, but not used.
         CaWithInsecure = "ca-with-insecure",
             "the CA is not used because insecure is set", "set insecure to false, or remove ca";
@@ -304,8 +309,9 @@ crate::rules! {
             "add the host of the directory";
         /// The URL has an IPv6 address without a port. `OpenShift` adds the port in a wrong way.
         LdapIpv6Port = "ldap-ipv6-port",
-            "OpenShift changes an IPv6 address without a port to [[::1]]:389, which is not valid",
-            "add the port";
+            "the IPv6 address has no port, and OpenShift adds the default port wrongly: for \
+             example, [::1] becomes [[::1]]:389, which is not valid",
+            "add the port to the URL";
         /// The URL has no base DN.
         LdapNoBase = "ldap-no-base",
             "the URL has no base DN, and most directories refuse a search from the root",
@@ -315,7 +321,8 @@ crate::rules! {
             /// The first attribute.
             used: String,
         } = "ldap-attributes",
-            "OpenShift only searches for the first attribute, {used}", "remove the other attributes";
+            "the URL lists several attributes, but OpenShift looks users up only by the first \
+             one, {used}", "remove the other attributes";
 
         /// Several providers redirect challenges.
         ManyRedirectors {
@@ -333,7 +340,7 @@ crate::rules! {
         } = "mixed-challenges",
             "{redirecting} redirects authentication challenges (logins from the command line) to \
              its challengeURL, so {answering} can never answer them",
-            "remove challengeURL, or the other providers";
+            "remove challengeURL, or remove the providers that cannot answer";
 
         /// The duration is not valid.
         Duration {

@@ -55,7 +55,9 @@ crate::rules! {
             /// The message of the Operator Lifecycle Manager.
             message: String,
         } = "sriov-phase",
-            "the installation is in the phase {phase:?}: {message}", "wait, or do what the message says";
+            "the installation is in the phase {phase:?}: {message}",
+            "if the installation is still in progress, wait and check again; otherwise fix the \
+             problem in status.message of the ClusterServiceVersion";
         /// The operator has no running pod.
         NoPod = "sriov-no-pod",
             "the operator has no pod", "check the nodeSelector of the Subscription";

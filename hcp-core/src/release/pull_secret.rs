@@ -20,8 +20,8 @@ pub struct PullSecret(BTreeMap<String, RegistryAuth>);
 pub enum PullSecretError {
     /// The content is not valid JSON, or has no `auths`.
     #[error(
-        "the pull secret is not valid; use the content of the key .dockerconfigjson, \
-         which begins with {{\"auths\":"
+        "the pull secret is not valid; use the base64-decoded value of the Secret's key \
+         .dockerconfigjson, which is JSON of the form {{\"auths\": ...}}"
     )]
     Format,
     /// A credential is not valid.

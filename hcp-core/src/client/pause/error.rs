@@ -48,7 +48,8 @@ pub enum PauseError {
     },
     /// Somebody else changed the object during every attempt.
     #[error(
-        "somebody else changed {object} during each of {attempts} attempts; find out who, then try again"
+        "somebody else changed {object} during each of {attempts} attempts to update it; look in \
+         its metadata.managedFields for the controller or user that keeps writing, then try again"
     )]
     Contended {
         /// The object.
@@ -57,7 +58,8 @@ pub enum PauseError {
         attempts: u32,
     },
     /// Some objects were changed before the error. Call the function again to resume.
-    #[error("stopped after changing {}; try again to resume", written.join(", "))]
+    #[error("stopped partway, after changing {}; run the same operation again to change the \
+        remaining objects", written.join(", "))]
     Interrupted {
         /// The changed objects. The last one ends with "(perhaps)" if the answer to its change was lost.
         written: Vec<String>,
