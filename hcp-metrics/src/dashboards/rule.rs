@@ -23,7 +23,8 @@ hcp_core::rules! {
         /// The ConfigMap with the template does not exist.
         NoTemplate = "dashboard-template-missing",
             "there is no template, so HyperShift writes no dashboards",
-            "create the ConfigMap";
+            "create this ConfigMap, with the JSON model of a Grafana dashboard under the key \
+             template";
         /// The template is not the JSON of a dashboard.
         TemplateInvalid {
             /// A description of the problem.
@@ -43,7 +44,8 @@ hcp_core::rules! {
             "put __NAME__ into the title, and __CLUSTER_ID__ into the queries";
         /// The dashboard has no panels.
         NoPanels = "dashboard-without-panels",
-            "the template has no panels", "use the JSON model itself, with panels or rows at its top";
+            "the template has no panels", "use the dashboard's JSON model with the key panels or \
+                rows at the top level, not wrapped in another object";
         /// The console of OpenShift does not draw this type of panel.
         PanelsHidden {
             /// The type.
@@ -51,7 +53,8 @@ hcp_core::rules! {
             /// The number of such panels.
             count: usize,
         } = "dashboard-panels-hidden",
-            "the console does not draw panels of the type {kind}, of which there are {count}",
+            "the OpenShift console does not draw panels of the type {kind}, and the template has \
+             {count} of them",
             "use graph, singlestat, table or grafana-piechart-panel";
         /// A cluster has no dashboard, although the operator should write one.
         Missing {
@@ -65,7 +68,8 @@ hcp_core::rules! {
             /// The clusters.
             clusters: String,
         } = "dashboard-collision",
-            "{clusters} overwrite each other's dashboard", "render the dashboard of one cluster under another name";
+            "{clusters} overwrite each other's dashboard", "create the dashboard of one of these \
+                clusters yourself, in a ConfigMap with another name";
         /// The cluster of a dashboard is gone.
         Orphan = "dashboard-orphan",
             "the cluster of this dashboard does not exist",

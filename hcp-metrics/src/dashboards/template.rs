@@ -36,7 +36,8 @@ pub enum TemplateError {
     NoKey,
     /// The text is not valid JSON.
     #[error(
-        "the dashboard template is not valid JSON at line {line}, column {column}: {message}; export the dashboard again"
+        "the dashboard template is not valid JSON at line {line}, column {column} of the \
+         template's own text: {message}; export the dashboard again"
     )]
     Json {
         /// The line, counted from 1.

@@ -78,10 +78,15 @@ impl Counts {
         [
             self.loses_type.then_some("a renamed histogram loses its TYPE and HELP lines, so \
                 Prometheus cannot apply convert_classic_histograms_to_nhcb; if you use that \
-                setting, rename the histogram in Prometheus instead; with Prometheus 2, set \
-                LabelCompat::Raw or the option prometheus2 in the filter, because otherwise a \
-                bucket bound such as le=1 is stored as le=1.0"),
-            self.splits_native.then_some("the rules split the classic series off a native histogram, so Prometheus stores these series even without always_scrape_classic_histograms; if that setting is off in Prometheus, turn it off in the filter, too"),
+                setting, rename the histogram in Prometheus instead; also, the filter writes a \
+                bucket bound such as le=1 of this histogram as le=1.0, as Prometheus 3 does; if \
+                you run Prometheus 2, prevent that with the option prometheus2, or with \
+                LabelCompat::Raw in the library"),
+            self.splits_native.then_some("the rules split the classic series off a native \
+                histogram, so Prometheus stores these series even if its setting \
+                always_scrape_classic_histograms is off; if the setting is on, you need not act; \
+                if it is off, a program that uses the library can avoid these series by turning \
+                off the filter's option of the same name"),
         ]
     }
 
@@ -96,9 +101,10 @@ impl Counts {
         } else {
             (*collisions_unchecked > 0).then(|| {
                 format!(
-                    "samples that were not checked for \
-                duplicates (series with identical labels), because the rules keep more series \
-                than this check can track: {collisions_unchecked}"
+                    "the check for duplicates (series with identical labels) found none, but is \
+                     incomplete, because the rules keep more series than the check can track; the \
+                     filtered output is not affected; samples that were not checked: \
+                     {collisions_unchecked}"
                 )
             })
         }

@@ -98,8 +98,10 @@ impl ErrorKind {
             Self::InvalidStart => "a line must begin with a metric name, a brace or a hash",
             Self::NulByte => "a NUL is allowed only in label values, help texts and comments",
             Self::ExpectedMetadataName => "a metric name must follow HELP, TYPE and UNIT",
-            Self::ExpectedMetadataText => "a space and a text must follow the metric name",
-            Self::UnknownType => "this format has no such metric type",
+            Self::ExpectedMetadataText => "in a HELP, TYPE or UNIT line, a space and then the \
+                help text, the type or the unit must follow the metric name",
+            Self::UnknownType => "the metric type is not valid in the format in which the metrics \
+                are read",
             Self::UnitNotSuffix => {
                 "the metric name in a UNIT line must end with an underscore \
                 and the unit"
@@ -114,7 +116,8 @@ impl ErrorKind {
             Self::UnclosedQuote => "a quote is not closed",
             Self::NewlineInQuotes => "a newline in quotes must be written as \\n here",
             Self::ExpectedValue => "a value must follow the series",
-            Self::InvalidValue => "a value must be a number that Go can parse",
+            Self::InvalidValue => "the sample's value must be a number, such as 12, 1.5e3, NaN or \
+                +Inf",
             Self::InvalidTimestamp => {
                 "a timestamp must be a whole number of milliseconds in text and a finite number of seconds in OpenMetrics"
             }
@@ -126,9 +129,10 @@ impl ErrorKind {
             }
             Self::DataAfterEof => "nothing can follow # EOF",
             Self::MissingEof => "OpenMetrics must end with # EOF",
-            Self::LineTooLong => "the line is longer than the limit",
+            Self::LineTooLong => "the line is longer than the limit, which is 1 MiB by default",
             Self::HeldTooLong => {
-                "the metadata and comments before a sample are longer than the limit"
+                "the metadata and comments before a sample are together longer than the limit for \
+                 one line, which is 1 MiB by default"
             }
             Self::MissingName => "missing metric name (__name__ label)",
             Self::EmptyLabelName => "a label name is empty",
@@ -136,7 +140,8 @@ impl ErrorKind {
             Self::TooManyLabels => {
                 "rules that change labels accept at most 1,000 labels per series"
             }
-            Self::TooManySumInputs => "the number of series to sum exceeds the limit",
+            Self::TooManySumInputs => "the number of series to sum exceeds the limit, which is \
+                1,000,000 by default",
         }
     }
 
@@ -144,10 +149,12 @@ impl ErrorKind {
     #[must_use]
     pub const fn remedy(self) -> &'static str {
         match self {
-            Self::TooManySumInputs => "sum fewer families, or raise Sums::with_max_inputs",
+            Self::TooManySumInputs => "sum fewer metric families; a program that uses the library \
+                can also raise the limit with Sums::with_max_inputs",
             Self::MissingEof => "the body was truncated: scrape again",
             Self::LineTooLong | Self::HeldTooLong => {
-                "raise max_line_bytes if such lines are expected"
+                "shorten the text at its source; a program that uses the library can also raise \
+                 max_line_bytes in its FilterOptions"
             }
             Self::MissingName | Self::EmptyLabelName => {
                 "fix the rule that removes or renames the label"
@@ -156,9 +163,11 @@ impl ErrorKind {
                 "fix the target, or check that its Content-Type names the right format"
             }
             Self::InvalidValue | Self::ExpectedLineEnd => {
-                "fix the target; lines must end with a newline, without a carriage return"
+                "fix the target; if the line looks right, check that it ends with LF and not with \
+                 CRLF"
             }
-            _ => "fix the target, or skip malformed lines",
+            _ => "fix the target, or remove the line from a saved payload; the standalone metrics \
+                proxy and the library also have an option to skip malformed lines",
         }
     }
 }

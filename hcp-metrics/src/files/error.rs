@@ -36,7 +36,8 @@ pub enum FileError {
         cause: Box<CompileError>,
     },
     /// No list, or more than one, has the wanted name.
-    #[error("{matching} lists of rules match{}; name one of these: {}", wanted.as_ref().map_or_else(String::new, |name| format!(" {name:?}")), Printable::new(&names.join(", ")))]
+    #[error("{matching} lists of rules match{}, but exactly one is needed; choose a list by one \
+        of these names: {}", wanted.as_ref().map_or_else(String::new, |name| format!(" {name:?}")), Printable::new(&names.join(", ")))]
     Choice {
         /// The wanted name.
         wanted: Option<String>,
@@ -80,7 +81,9 @@ pub enum FileError {
     Unsupported(Report<Lint>),
     /// All lists are rules for targets.
     #[error(
-        "there is no list of relabel rules for samples, only rules for targets, which never see a series; lint these rules without a payload"
+        "there are no relabel rules for samples (such as metric_relabel_configs) to apply to a \
+         payload, only rules for targets (relabel_configs or relabelings); you can lint those \
+         rules without a payload"
     )]
     OnlyForTargets,
 }
@@ -105,7 +108,9 @@ hcp_core::rules! {
         /// The server sent a page or an object, such as a refusal.
         Page = "page", "this is HTML or JSON, not metrics", "check the URL and the credentials";
         /// The bytes are not text.
-        Binary = "binary", "this is binary data, such as protobuf or zstd", "ask for text/plain, and compress only with gzip";
+        Binary = "binary", "this is binary data, such as protobuf or zstd", "save the payload \
+            again with the request header Accept: text/plain, either uncompressed or compressed \
+            with gzip";
     }
 }
 

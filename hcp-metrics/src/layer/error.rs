@@ -13,7 +13,9 @@ pub(super) enum LayerError {
     )]
     ContentType(String),
     #[error(
-        "the content encoding `{0}` is neither gzip nor none; compress outside of the filter layer"
+        "the content encoding `{0}` is not supported, because the filter reads only gzip and \
+         uncompressed responses; in the server, order the layers so that the response is filtered \
+         before it is compressed"
     )]
     Encoding(String),
     #[error(
@@ -30,6 +32,7 @@ pub(super) enum LayerError {
     Gzip(#[from] io::Error),
     #[error(transparent)]
     Filter(#[from] FilterError),
-    #[error("the kept samples exceed {0} bytes; drop more with rules, or raise max_kept_bytes")]
+    #[error("the samples that the rules keep exceed {0} bytes, which is the limit; drop more \
+        series with rules, or raise max_kept_bytes of the server's FilterLayer")]
     TooLarge(usize),
 }

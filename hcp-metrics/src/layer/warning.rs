@@ -8,7 +8,9 @@ const TARGET_LABELS: [&str; 2] = ["job", "instance"];
 /// The labels that prometheus-operator adds, too.
 const KUBERNETES_LABELS: [&str; 5] = ["container", "endpoint", "namespace", "pod", "service"];
 const REMEDY: &str =
-    "remove target labels from the rules, or give them with `FilterOptions::with_target_labels`";
+    "if the rules read labels that Prometheus adds only after the scrape, such as job or \
+     namespace, write the rules without these labels, or give the filter their values with \
+     `FilterOptions::with_target_labels`";
 
 /// A sign that the rules need labels which the series do not have yet.
 #[derive(Debug, thiserror::Error)]

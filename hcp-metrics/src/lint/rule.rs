@@ -89,7 +89,8 @@ hcp_core::rules! {
             /// The earlier alternative.
             earlier: String,
         } = "repeated-alternative",
-            "the alternative \"{earlier}\" already matches everything that \"{alternative}\" at byte {offset} matches", "remove it";
+            "the alternative \"{earlier}\" already matches everything that \"{alternative}\" at byte {offset} matches",
+            "remove the alternative at byte {offset}";
         /// The rule treats the bounds `3` and `3.0` differently. Prometheus 2 uses the first form in `le` and `quantile`, and Prometheus 3 the second.
         BoundForm {
             /// The label, `le` or `quantile`.
@@ -101,7 +102,8 @@ hcp_core::rules! {
             /// The number of samples in the payload, or an empty text without a payload.
             samples: String,
         } = "bound-form",
-            "Prometheus 3 writes the bound 3 as 3.0, so the rule {effect} {label} {bounds}{samples}",
+            "Prometheus 3 writes a whole number such as 3 as 3.0 in this label, so the rule \
+             {effect} the {label} values {bounds}{samples}",
             r"write (\.0)? after whole numbers, as in (3|6)(\.0)?, to match both forms";
         /// An earlier rule drops every series.
         Unreachable {
@@ -153,7 +155,7 @@ hcp_core::rules! {
             families: String,
         } = "cuts-histogram",
             "the rule drops {buckets} of {families}, so quantiles cannot be computed",
-            "keep these buckets, or drop the whole histogram";
+            "change the rule so that it does not drop {buckets}, or drop the whole histogram";
         /// The rule gives different series of the payload the same labels.
         SeriesCollide {
             /// The metric families.
@@ -195,15 +197,17 @@ hcp_core::rules! {
         } = "collisions-unchecked",
             "the payload is too large to find all series to which the rules give identical \
              labels; series that were not compared with all others: {series}",
-            "run the payload through the metrics filter, which compares up to 900,000 series, and \
-             read the number of collisions that it reports";
+            "run the command \"metrics filter\" with these rules and this payload; it compares up \
+             to 900,000 series, and warns if some have identical labels";
         /// The replacement refers to a group that the regex lacks.
         MissingGroup {
             /// The name or the number of the group.
             group: String,
         } = "missing-group",
-            "the regex has no group \"{group}\", so the reference gives an empty text",
-            "add the group, or put braces around the number of a group, as in ${{1}}_old";
+            "the regex has no group \"{group}\", so the reference to that group expands to an \
+             empty string",
+            "add the group to the regex; if you meant a group number followed by text, put braces \
+             around the number, as in ${{1}}_old";
         /// The rule leaves series of the payload without a metric name, or with a label without a name.
         FailsScrape {
             /// The metric families.
@@ -264,7 +268,9 @@ hcp_core::rules! {
              Prometheus";
         /// Without a payload, the types of the summed families are not known.
         SumsUnchecked = "sums-unchecked",
-            "the types and the buckets of the summed families were not checked", "give a payload";
+            "without a payload, it was not checked whether the metrics to sum are counters or \
+             histograms with equal buckets", "repeat the check with a payload, which is the saved \
+                 output of the target's /metrics";
         /// The payload exceeds a limit of its job, such as `sample_limit`.
         OverLimit {
             /// A description of the problem.
@@ -273,11 +279,15 @@ hcp_core::rules! {
             remedy: &'static str,
         } = "over-limit", "{message}", "{remedy}";
         /// A limit of a job is not a number.
-        UnreadLimit = "unread-limit", "the limit is not a number, so it is not checked", "render the template first";
+        UnreadLimit = "unread-limit", "this scrape limit is not a number, so it is not checked",
+            "if the file is a template, such as a Helm chart, check its rendered output; \
+             otherwise correct the value";
         /// A Secret can have jobs that were not read.
         UnreadSecret {
             /// The reason.
             reason: String,
-        } = "unread-secret", "the jobs in a Secret are not read, because {reason}", "give the Secret, or its jobs, as a file in plain text";
+        } = "unread-secret", "the scrape jobs in this Secret are not checked, because {reason}",
+            "check a file that has the scrape jobs as plain YAML, either alone or under \
+             stringData of the Secret";
     }
 }

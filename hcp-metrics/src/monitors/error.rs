@@ -15,7 +15,8 @@ pub enum MonitorError {
     #[error(transparent)]
     Set(#[from] SreNotLoaded),
     /// HyperShift has no monitor for the component.
-    #[error("{component} has no monitor in HyperShift; scrape it with a monitor of your own")]
+    #[error("HyperShift creates no ServiceMonitor or PodMonitor for {component}; scrape it with a \
+        monitor of your own")]
     NoMonitor {
         /// The component.
         component: Component,

@@ -138,7 +138,8 @@ pub enum ConfigError {
     },
     /// Two targets have the same name or the same labels.
     #[error(
-        "targets {first} and {second} of component `{component}` have the same {what}; use different ones"
+        "targets {first} and {second} of component `{component}` have the same {what}, so they \
+         cannot be told apart; change the {what} of one target"
     )]
     Same {
         /// The component.

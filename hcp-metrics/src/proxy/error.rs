@@ -24,7 +24,8 @@ pub enum ScrapeError {
     Tls(#[source] io::Error),
     /// The scrape took too long.
     #[error(
-        "the scrape timed out after {after:?}; make the target faster, or raise the timeouts of the proxy and of the scraper"
+        "the scrape timed out after {after:?}; make the target faster, or raise both the proxy's \
+         timeout and the scraper's (scrape_timeout in Prometheus), because the shorter one applies"
     )]
     Timeout {
         /// The timeout.
@@ -38,8 +39,9 @@ pub enum ScrapeError {
     /// The content type was not one of a metrics format.
     #[error(
         "the target responded with the content type `{0}`, which is not a metrics format; check \
-         the path, or set a fallback format in the proxy (the option prometheus2 falls back to \
-         the text format)"
+         the path in the target's URL; if the response does hold metrics in the text format, turn \
+         on the proxy's option prometheus2, which reads unknown content types as text, or use \
+         Endpoint::with_fallback in the library"
     )]
     ContentType(String),
     /// The content encoding was neither gzip nor identity.

@@ -122,7 +122,8 @@ impl<'a> Round<'a> {
         self.metrics.fell_back(self.component);
         let (component, target) = (self.component, target.name.as_str());
         let reason = "another target of the component needs a text format";
-        tracing::warn!(component, target, %reason, "scraping again as text, without native histograms");
+        tracing::warn!(component, target, %reason, "the proxy is scraping this target again as \
+            text instead of protobuf, so its native histograms are missing from this scrape");
     }
 
     async fn put_together(
@@ -157,7 +158,8 @@ impl<'a> Round<'a> {
             tracing::warn!(
                 component,
                 conflicts,
-                "targets disagree about the types of metric families; the first type is used"
+                "targets of this component report different types for the same metric family; the \
+                 scrape continues with the type that was read first"
             );
         }
         Ok(MergedSamples { merged, content, counts, partial: !failures.is_empty() })

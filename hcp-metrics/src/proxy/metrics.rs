@@ -140,7 +140,8 @@ impl ProxyMetrics {
         let help = "Time from the request to the end of the response";
         registry.register_with_unit("scrape_duration", help, Unit::Seconds, self.duration.clone());
         registry.register("scrapes_in_flight", "Running scrapes", self.in_flight.clone());
-        let help = "Reloads of certificates that changed or failed";
+        let help = "Reloads of certificates by their outcome, counted only if the files changed \
+            or the reload failed";
         registry.register("certificate_reloads", help, self.reloads.clone());
     }
 
@@ -152,7 +153,8 @@ impl ProxyMetrics {
             "Bytes sent to scrapers, without headers",
             self.sent.clone(),
         );
-        registry.register("samples", "Samples by the verdict of the rules", self.samples.clone());
+        registry.register("samples", "Samples by what the rules did with them: kept, dropped or \
+            summed", self.samples.clone());
         let help = "Malformed lines that were skipped";
         registry.register("malformed_lines", help, self.malformed.clone());
         let help = "Samples that Prometheus discards, because the rules gave them the labels of another series";

@@ -303,7 +303,9 @@ impl<'a> Scrape<'a> {
         let query = head.uri.query().unwrap_or_default();
         let query = parameters::forwarded(query, endpoint.parameters.as_deref(), component, warning).map_err(|name| {
             let text = format!(
-                "the query parameter {name} is not forwarded; allow it in the proxy, or remove it from the scrape"
+                "the query parameter {name} is not forwarded, so the scrape is refused; add it to \
+                 the parameters that the proxy forwards, or remove it from params in the scrape \
+                 configuration"
             );
             Refusal::new("parameter", StatusCode::BAD_REQUEST, text)
         })?;

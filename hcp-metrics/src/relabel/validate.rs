@@ -148,7 +148,8 @@ fn refuse_name(action: Action, field: Field, name: &str, bad: Option<usize>) -> 
         field,
         offset: Some(offset),
         message: format!("{} is invalid '{field}' for {action} action", Quoted(name)),
-        remedy: "give a label name that the name scheme allows",
+        remedy: "give a valid label name; with the legacy name scheme of Prometheus 2, a name has \
+            only ASCII letters, digits and underscores, and does not begin with a digit",
     })
 }
 

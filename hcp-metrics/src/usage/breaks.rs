@@ -232,8 +232,8 @@ impl fmt::Display for Break {
             Harm::TargetRemoved => {
                 return write!(
                     f,
-                    "{selector}, but {rule} lacks a target that the base (old) \
-                    configuration has"
+                    "{selector}, but {rule} now lacks a target that is scraped with the base \
+                     (old) configuration"
                 );
             }
             Harm::MissingLabel(label) => {
@@ -254,9 +254,9 @@ impl fmt::Display for Break {
             Harm::Summed => {
                 return write!(
                     f,
-                    "{selector}, but in {rule} its series are summed into counters that begin \
-                     at zero, so only their rates stay correct; in the query, use sum over \
-                     rate, irate or increase"
+                    "{selector}, but in {rule} its series are summed into counters that begin at \
+                     zero, so only their rates stay correct; in the query, apply rate, irate or \
+                     increase to the metric, and sum to the result, as in sum(rate(...))"
                 );
             }
             Harm::ScrapeFails => {
@@ -269,7 +269,8 @@ impl fmt::Display for Break {
         match (self.harmed, &self.example) {
             (0, None) => f.write_str(" (not in the payload yet)"),
             (0, Some(labels)) => {
-                write!(f, " (not in the payload yet, such as {})", Printable::new(labels))
+                write!(f, " (not in the payload yet, but this would affect later series such as \
+                    {})", Printable::new(labels))
             }
             (harmed, _) => write!(f, " ({harmed} of {} series)", self.selected),
         }

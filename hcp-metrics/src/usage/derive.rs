@@ -254,7 +254,8 @@ impl fmt::Display for ComponentSet {
         for user in &self.need_everything {
             writeln!(
                 f,
-                "  {user} can read any metric; give its selector a metric name, or leave the query out"
+                "  {user} can read any metric, so every series must be kept; give its selector a \
+                 metric name, or remove the query from the files that you pass in"
             )?;
         }
         if !unused.is_empty() {

@@ -10,8 +10,8 @@ use crate::sets::Component;
 pub enum UsageError {
     /// Queries could need any series.
     #[error("{}cannot derive which metrics to keep, because these queries were not understood and \
-        could need any series; correct the queries, or allow guessing the metric names from their \
-        text", lines(.0))]
+        could need any series; correct the queries, or turn on the option to guess the metric \
+        names from the text of such queries", lines(.0))]
     NotUnderstood(Vec<NotUnderstood>),
     /// There is no payload.
     #[error("there is no payload; give the output of /metrics for each component")]

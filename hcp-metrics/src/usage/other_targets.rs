@@ -35,16 +35,16 @@ pub(super) fn write(
     }
     writeln!(
         f,
-        "{effect}, because a payload has the metric of these selectors, but its target \
-        has other labels:"
+        "{effect}, because these selectors seem to be meant for other targets; a payload has \
+         their metric, but its target has other labels:"
     )?;
     shortened(selectors, most)
         .iter()
         .try_for_each(|selector| writeln!(f, "  {}", Printable::new(selector)))?;
     writeln!(
         f,
-        "  if your Prometheus changes labels such as job, give the target's labels as \
-        Prometheus stores them"
+        "  if your Prometheus changes labels such as job, run this again with the target labels \
+         set to the values that Prometheus stores"
     )
 }
 

@@ -144,7 +144,8 @@ impl Found {
         if node.text_at("expr").is_some() {
             return Err(mistake(
                 node,
-                "this query belongs to no alert, recording rule or dashboard",
+                "this query belongs to no alert, recording rule or dashboard: a rule needs its \
+                 name in the key alert or record beside expr",
             ));
         }
         let owner = node.text_at("job_name").unwrap_or(owner);

@@ -78,22 +78,26 @@ impl fmt::Display for Undecided {
             ),
             Doubt::UnknownLabel(label) => write!(
                 f,
-                "drops by the label {}, whose values are not known; \
-                 give the labels of the target, or a payload that has the metric",
+                "drops by the label {}, but this check does not know the values of that label; \
+                 repeat the check with the labels of the target, or with a payload that has the \
+                 metric",
                 Printable::new(label)
             ),
             Doubt::MayChange(label) => write!(f, "may change its label {}", Printable::new(label)),
             Doubt::MayMerge(label) => write!(
                 f,
-                "changes its label {}, which can make two series identical",
+                "changes its label {}, which can make two series identical; make sure \
+                 that their other labels differ, or leave this label unchanged",
                 Printable::new(label)
             ),
             Doubt::OtherComponent => f.write_str(
-                "affects the metric if this component also exposes it (only another component's \
-                 payload has the metric); give the value of the target's job label",
+                "would affect the metric, but it is not known whether this component exposes it, \
+                 because only another component's payload has it; repeat the check with the job \
+                 label of this component's target",
             ),
             Doubt::NotFollowed => f.write_str("cannot be checked for series that are not in the \
-                payload but may appear later"),
+                payload but may appear later; repeat the check with a payload that has these \
+                series, or simplify the rule"),
         }
     }
 }

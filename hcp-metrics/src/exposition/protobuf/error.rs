@@ -31,10 +31,13 @@ pub enum ProtobufErrorKind {
     )]
     LateHeader,
     /// A metric that is longer than `max_line_bytes`. Its name and labels count once for each bucket.
-    #[error("a metric is longer than the limit; raise max_line_bytes if such metrics are expected")]
+    #[error("one metric is larger than the limit, which is 1 MiB by default; if such metrics are \
+        expected, raise max_line_bytes in the library's FilterOptions")]
     MetricTooLong,
     /// A family whose kept part is longer than `max_family_bytes`.
-    #[error("a family is longer than the limit; drop more of it, or raise max_family_bytes")]
+    #[error("the kept series of one metric family are larger than the limit, which is 64 MiB by \
+        default; drop more of these series with rules, or raise max_family_bytes in the library's \
+        FilterOptions")]
     FamilyTooLong,
     /// A name, a label or a type that is also invalid in text.
     #[error("{}; fix the target or the rules", .0.rule())]
@@ -45,7 +48,9 @@ pub enum ProtobufErrorKind {
         note = "never returned: the filter writes such series as separate metrics"
     )]
     #[error(
-        "protobuf cannot express what the rules make of {family:?}; treat _count, _sum, le=\"+Inf\" and the native histogram alike, or use text"
+        "the rules separate series of {family:?} that protobuf writes as one metric; make the \
+         rules keep, drop or change _count, _sum, le=\"+Inf\" and the native histogram together, \
+         or scrape in a text format"
     )]
     NeedsText {
         /// The name of the family, cut off after 200 characters.

@@ -69,7 +69,8 @@ fn dead(subject: &Subject<'_>, alternative: &Alternative, language: &Language) -
     let (reason, remedy) = if blank(&alternative.text).is_some() {
         (format!("needs whitespace, and {} has none", without_whitespace(subject)), WHITESPACE)
     } else {
-        ("matches only values that no series has".to_owned(), COMPARE)
+        ("matches only text that cannot occur in a series, such as a metric name that is empty or \
+            contains the separator".to_owned(), COMPARE)
     };
     let Alternative { text, offset, .. } = alternative.clone();
     Some(Lint::DeadAlternative { alternative: text, offset, reason, remedy })

@@ -11,7 +11,9 @@ use crate::relabel::{Action, Field};
 /// The remedy for whitespace in a regex.
 pub(super) const WHITESPACE: &str = "write the regex on one line, because YAML turns a line break in quotes or in a folded block into a space";
 /// The remedy for a regex that is wrong in another way.
-pub(super) const COMPARE: &str = "compare the regex with a series that it should match";
+pub(super) const COMPARE: &str = "correct the regex so that it matches the whole text that the \
+    rule tests: the values of the source labels joined by the separator, or a label name for \
+    labelmap, labeldrop and labelkeep";
 
 pub(super) fn check(subject: &Subject<'_>, findings: &mut Findings) {
     let Some((language, plain, possible)) = subject.languages() else { return };
@@ -24,7 +26,8 @@ pub(super) fn check(subject: &Subject<'_>, findings: &mut Findings) {
                 let reason = format!("the regex needs whitespace (byte {at}), and {what} has none");
                 (reason, WHITESPACE)
             }
-            None => ("the regex matches only values that no series has".to_owned(), COMPARE),
+            None => ("the regex matches only text that cannot occur in a series, such as a metric \
+                name that is empty or contains the separator".to_owned(), COMPARE),
         }
     } else {
         return;

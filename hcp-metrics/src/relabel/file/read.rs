@@ -13,7 +13,8 @@ use crate::label::{NameScheme, Quoted};
 use crate::relabel::wire::Spelling;
 use crate::relabel::{Action, Field, Rule};
 
-const SYNTAX: &str = "write a list of rules, or [] for an empty one";
+const SYNTAX: &str = "write a list in which each rule is a map, such as [{action: drop, regex: \
+    ...}], or [] for no rules";
 const VALUE: &str = "give the key a value of the expected type";
 const ACTION: &str = "use one of replace, keep, drop, keepequal, dropequal, hashmod, labelmap, labeldrop, labelkeep, \
      lowercase, uppercase";
