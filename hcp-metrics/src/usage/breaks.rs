@@ -192,7 +192,7 @@ impl Breaks {
         writeln!(
             f,
             "queries: {queries}; affected: {broken}; not understood: {unclear}; \
-             metrics in no payload: {unseen}; not decided: {undecided}"
+             queried metrics in no payload: {unseen}; not decided: {undecided}"
         )
     }
 }
