@@ -226,7 +226,7 @@ impl Save {
         }
         // The comparison starts pods, so the question comes before it.
         let then =
-            self.member.as_ref().map(|name| format!(", and save {name}")).unwrap_or_default();
+            self.member.as_ref().map(|name| format!(", and make a backup from the data of {name}")).unwrap_or_default();
         let plan = format!(
             "Compare the data of the etcd members of {cluster}{then}. A temporary pod reads the volume of each \
              member that is down."
@@ -260,7 +260,8 @@ async fn list_names(store: &BackupStore, output: Output) -> Result<Exit> {
     let names = store.clusters().await?;
     output.either(lines(names.iter().map(|name| Printable::new(name))), &names)?;
     if names.is_empty() {
-        note("the store has no backup under a name of the form NAME or NAMESPACE/NAME");
+        note("no backups were found in the store; only the folders NAME/ and NAMESPACE/NAME/ \
+            directly below the store's path were searched");
     }
     Ok(Exit::Done)
 }
@@ -346,7 +347,8 @@ async fn take_any(client: &Client, name: &str, store: &BackupStore) -> Result<An
         let is_unchecked = error.kind == ProbeErrorKind::OutOfReach;
         let why = if is_unchecked { &error.message } else { error.kind.words() };
         note(format!(
-            "warning: the data of member {} are not compared with the other members' data: {why}",
+            "warning: the backup goes on, but the data of member {} are not compared with the \
+             other members' data, because that member's status could not be read: {why}",
             member.name
         ));
     }

@@ -137,10 +137,10 @@ impl Repair {
             note(format!("warning: {obstacle}"));
         }
         let plan = format!(
-            "Repair the etcd of {subject}.\n{text}\n\nThe plan adapts when the members' state changes. \
-             A member that has failed for {:#} \
-             (--replace-after) is replaced\nif the other members have a quorum. Before that, \
-             a snapshot is saved in {}.\nThat snapshot is not encrypted; delete it when etcd is healthy.",
+            "Repair the etcd of {subject}.\n{text}\n\nThe plan adapts when the members' state \
+             changes. A member that has been failing for {:#} (--replace-after) is replaced\nif \
+             the other members have a quorum. Before that, a snapshot is saved in {}.\nThat \
+             snapshot is not encrypted; delete it when etcd is healthy.",
             SignedDuration::try_from(self.replace_after)?,
             self.directory.display()
         );

@@ -36,8 +36,8 @@ pub(crate) fn resume_hint() -> &'static str {
 pub(crate) fn hint_after(error: &RunbookError) -> &'static str {
     // The same command gets the same refusal, and only the remedy knows which way is still open.
     if matches!(error, RunbookError::Refused(_)) {
-        return "Follow the remedy above. Then repeat this command, unless the remedy says to \
-            continue differently";
+        return "Do what the error above says. Then repeat this command, unless that error names \
+            another way to continue";
     }
     resume_hint()
 }
@@ -191,7 +191,8 @@ fn of_refusal(refusal: &RestoreRefusal) -> Vec<String> {
             let mut hints = vec![SAVE_SURVIVOR.to_owned(), IGNORE_SURVIVOR.to_owned()];
             if *follows_older_restore {
                 let last_good = with_switches("--at last-good --anew", &["at", "backup", "anew"]);
-                hints.push(format!("if the last restore has chosen outdated data, {last_good}"));
+                hints.push(format!("the last restore left out good data that the store still \
+                    has; if you do not want that restore's outdated data, {last_good}"));
             }
             return hints;
         }
@@ -287,7 +288,8 @@ fn replacing_hint(action: NextAction) -> Option<String> {
 fn hint(action: NextAction) -> Option<String> {
     let hint = match action {
         NextAction::Wait => return None,
-        NextAction::Undo => "to undo the unfinished restore, move or recovery, add --undo",
+        NextAction::Undo => "to undo the unfinished restore, move or recovery, or to finish its \
+            undo, add --undo",
         NextAction::Salvage => {
             "to make a backup from the volume of the etcd member with the newest data, \
              run `hcpctl backup salvage <CLUSTER>`"
@@ -363,7 +365,8 @@ fn hint(action: NextAction) -> Option<String> {
         NextAction::InspectEtcd => "run `hcpctl etcd status <CLUSTER>`",
         NextAction::RepairEtcd => "run `hcpctl etcd repair <CLUSTER>`",
         NextAction::TakeBackup => {
-            "run `hcpctl backup take <CLUSTER>`, with --config FILE or all flags of the store"
+            "run `hcpctl backup take <CLUSTER>`, with --config FILE, or with --store and the \
+             other store flags that your backups use"
         }
         NextAction::ListBackups => "run `hcpctl backup list <CLUSTER>`",
         NextAction::Restore => "run `hcpctl restore <CLUSTER>`",
@@ -395,7 +398,7 @@ mod tests {
     #[test]
     fn a_refusal_is_not_followed_by_other_advice() {
         let refusal = RunbookError::Refused("finish the undo".to_owned());
-        assert!(hint_after(&refusal).starts_with("Follow the remedy above"));
+        assert!(hint_after(&refusal).starts_with("Do what the error above says"));
         let stuck = RunbookError::Stuck { step: "start etcd", missing: String::new() };
         assert!(hint_after(&stuck).starts_with("To resume"));
     }

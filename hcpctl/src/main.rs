@@ -191,7 +191,9 @@ fn start(cli: Cli) -> Result<Exit> {
     if (kind == CommandKind::Protector || matches!(cli.command, Command::Serve(_)))
         && let Err(error) = service::allocator::restart_with_fixed_threshold()
     {
-        tracing::warn!(%error, "memory may grow with each backup; set MALLOC_MMAP_THRESHOLD_=131072");
+        tracing::warn!(%error, "could not tune the memory allocator, so the memory use of this \
+            process may grow with each backup; to prevent that, start hcpctl with the environment \
+            variable MALLOC_MMAP_THRESHOLD_=131072");
     }
 
     #[cfg(unix)]

@@ -95,7 +95,8 @@ impl Get {
         let namespace =
             selector.namespace.as_ref().filter(|_| self.for_apply && selector.resource.is_none());
         if self.for_apply && selector.name.is_none() && namespace.is_none() {
-            let problem = "--for-apply needs one object or namespace; write RESOURCE/NAME, or only -n NAMESPACE";
+            let problem = "--for-apply needs one object or namespace; write RESOURCE/NAME for one \
+                object, or -n NAMESPACE without a resource for a whole namespace";
             return Err(Exit::Usage.because(problem));
         }
         let objects = match self.at {
@@ -124,7 +125,8 @@ impl Get {
         // Nobody can hide the values inside the bytes of a Secret.
         if key.contains("/secrets/") && !self.source.show_secrets {
             return Err(
-                Exit::Usage.because("this key may be a Secret; to print it, add --show-secrets")
+                Exit::Usage.because("this etcd key may hold a Secret, because its path contains \
+                    /secrets/; to print its value, add --show-secrets")
             );
         }
         let (store, backup) = self.source.find(self.backup.as_deref(), self.at).await?;
@@ -221,7 +223,8 @@ impl Diff {
         let older = self.source.find(Some(&self.from), None).await?;
         let newer = self.source.find(self.to.as_deref(), None).await?;
         if older.1 == newer.1 && self.to.is_none() {
-            let problem = "--from names the newest backup; name an older one, or add --to ID";
+            let problem = "--from names the newest backup, which would be compared with itself; \
+                name an older one, or add --to ID";
             return Err(Exit::Usage.because(problem));
         }
         let (older, newer) = (self.source.fetch(&older).await?, self.source.fetch(&newer).await?);

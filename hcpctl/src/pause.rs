@@ -81,8 +81,8 @@ impl Pause {
             lines(proof.evidence().iter().map(|row| format!("  {}: {}", row.object, row.says)));
         if proof.provider_runs() {
             let text = format!(
-                "the machine provider of {target} (Deployment capi-provider) may still be running; \
-                 only these parts are paused:"
+                "the pause may be incomplete: the machine provider of {target} (Deployment \
+                 capi-provider) may still be running; only these parts are paused:"
             );
             return Answer::new(format!("{text}\n{evidence}"), &proof, Exit::Refused);
         }
@@ -112,8 +112,9 @@ impl Unpause {
             note(format!("the pause of {target} has ended"));
         } else {
             note(format!(
-                "error: {target} is still paused by somebody else; to end that pause, \
-                 run this command with that pause's owner as --owner, or remove spec.pausedUntil if it was set by hand"
+                "error: {target} is still paused by somebody else; to end that pause, run this \
+                 command again with --owner set to the name of the pause's holder, or remove \
+                 spec.pausedUntil if it was set by hand"
             ));
         }
         let written = unpaused.written.iter().map(|object| format!("released {object}"));
@@ -157,7 +158,8 @@ impl Shared {
             targets.insert(id.to_string(), target);
         }
         let owner = &self.owner;
-        let line = |id| format!("{id} and its node pools: {action}, as the owner {owner}");
+        let line = |id| format!("{id} and its node pools: {action}, with {owner} as the pause's \
+            owner (--owner)");
         let row = |id: &Id| json!({ "cluster": id.to_string(), "action": action, "owner": owner });
         let json = match &clusters {
             Selected::Named(id) => row(id),
@@ -173,7 +175,8 @@ impl Shared {
 
     fn warn_of_pause(&self, cluster: &Id, owner: &PauseOwner) {
         if *owner != self.owner {
-            note(format!("warning: {cluster} is paused by {owner}, and that pause will stay"));
+            note(format!("warning: {cluster} is paused by {owner}, and that pause will stay, \
+                because --owner names a different owner"));
         }
         if is_runbook(owner) {
             note(format!(

@@ -160,7 +160,9 @@ impl Restore {
         let Shared { consent, once, undo, .. } = &self.shared;
         if consent.is_unattended_in_pod() && once.is_none() && !undo {
             note(
-                "warning: if Kubernetes starts this pod again after the restore, the cluster is restored a second time and loses its new writes; add --once KEY, such as the UID of the Job",
+                "warning: if Kubernetes starts this pod again after the restore, the cluster is \
+                 restored a second time and loses its new writes; to prevent that, add --once \
+                 KEY, with a KEY that is the same on every start, such as the UID of the Job",
             );
         }
         self.shared.run(self.prepare(kube), output).await
@@ -317,8 +319,9 @@ impl Shared {
                         // The API server may be the reason for the signal.
                         let stopped = tokio::time::timeout(STOP_TIMEOUT, running.stop()).await;
                         if !matches!(stopped, Ok(Ok(()))) {
-                            note("the Lease that locks this operation was not released, \
-                                so the next attempt waits 30 seconds");
+                            note("the Lease that locks this operation was not released, so when \
+                                you run the command again, it first waits up to 30 seconds for \
+                                the Lease to expire");
                         }
                         return Err(interrupted());
                     }

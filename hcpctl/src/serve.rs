@@ -38,7 +38,9 @@ impl Serve {
         let service = Service::new()?;
         if kube.namespace.is_some() {
             return Err(
-                Exit::Usage.because("serve works in all namespaces; use selectors instead of -n")
+                Exit::Usage.because("serve works in all namespaces; leave out -n; to choose the \
+                    clusters that are backed up or repaired, use the label selectors in the \
+                    --config file")
             );
         }
         let mut config = self.config.map(Config::read).transpose()?.unwrap_or_default();

@@ -60,8 +60,8 @@ impl Status {
         }
         if self.cluster.as_ref().is_some_and(|name| Path::new(name).join("namespaces").is_dir()) {
             note(
-                "the argument is read as the name of a cluster; to read the dump in the folder of that name, \
-                 put -f before it",
+                "note: the argument is read as the name of a live cluster, but a folder of that \
+                 name looks like a dump; to read that dump instead, put -f before the argument",
             );
         }
         let mut query = StatusQuery::default();
@@ -146,7 +146,8 @@ fn select(
             clusters.retain(is_inside);
         } else {
             note(format!(
-                "warning: no cluster in the namespace {namespace:?} matches, so -n is ignored"
+                "warning: no cluster in the namespace {namespace:?} matches in the dump, so -n is \
+                 ignored, and clusters of other namespaces are shown"
             ));
         }
     }
@@ -165,7 +166,8 @@ fn of_dump(files: &DumpFiles, lists_gaps: bool, output: Output) -> Result<Exit> 
     let mut gaps = fleet.clusters.iter().flat_map(|cluster| &cluster.not_checked);
     if gaps.any(|gap| gap.part == Part::Deadlines) {
         note(
-            "hint: to give the time at which the files were collected, add --at TIME, or --at now",
+            "hint: whether work is overdue could not be checked; if the files do not say when \
+             they were collected, give that time with --at TIME, or --at now",
         );
     }
 

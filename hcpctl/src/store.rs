@@ -171,7 +171,9 @@ impl Store {
         let is_missing = |file: &mut PathBuf| self.signing_key_file.is_none() && !file.exists();
         if config.signing_key_file.take_if(is_missing).is_some() {
             note(
-                "warning: the signing key of the configuration is not on this machine, so new backups cannot be signed",
+                "warning: the signing key file that the configuration names is not on this \
+                 machine, so new backups cannot be signed; to sign them, add --signing-key-file \
+                 FILE",
             );
         }
         Ok(config)

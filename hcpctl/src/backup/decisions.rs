@@ -46,9 +46,10 @@ impl Prune {
         match store.recorded(&cluster, &backups).await {
             Ok(recorded) if recorded.spans.is_empty() => {}
             Ok(_) => note(format!(
-                "note: this command does not delete the changes that continuous backup has recorded; \
-                 only a running recorder deletes them; if you have stopped recording, \
-                 delete {cluster}/changes/ in the store"
+                "note: this command does not delete the changes that continuous backup has \
+                 recorded; only the process that records them, such as `hcpctl backup record`, \
+                 deletes old changes while it runs; if you have stopped recording and no longer \
+                 need the changes, delete {cluster}/changes/ in the store"
             )),
             Err(error) => note(format!(
                 "warning: could not check whether the store has changes recorded by continuous backup: {error}"
@@ -83,15 +84,16 @@ impl Accept {
         {
             Some(newest) => {
                 format!(
-                    "The last backup from before the loss is kept, but this backup becomes the default for \
-                     restores:\n{newest}"
+                    "The last backup from before the loss is kept, but the following backup \
+                     becomes the default for restores:\n{newest}"
                 )
             }
-            None => "The newest backup shows no loss of data that needs to be accepted.".to_owned(),
+            None => "The newest backup shows no loss of data that needs to be accepted. If you go \
+                on, your decision is still recorded in the store.".to_owned(),
         };
         let plan = format!(
-            "Accept the present data and members of {cluster} as correct. This also applies to a running \
-             `etcd protect`.\n{effect}"
+            "Accept the present data and members of {cluster} as correct. If `hcpctl etcd \
+             protect` is running for this etcd, it follows this decision too.\n{effect}"
         );
         let json = json!({ "cluster": cluster, "loss": loss });
         if self.consent.agree(plan, &json, output).await? {

@@ -121,7 +121,9 @@ impl Export {
         if let Some(valid) = self.presign {
             let url = during("verifying", store.restore_snapshot_url(&backup, valid)).await?;
             note(
-                "note: whoever has this URL can read the backup; the new cluster needs the encryption key of the old cluster",
+                "note: whoever has this URL can read the backup; a HostedCluster that is created \
+                 from this URL needs the same encryption-at-rest key (spec.secretEncryption) as \
+                 the cluster that was backed up",
             );
             if url.reveal().starts_with("http://") {
                 note(

@@ -64,8 +64,9 @@ impl FromStr for Choice {
 fn known(version: Minor) -> Result<Operator> {
     Operator::new(version).ok().with_context(|| {
         format!(
-            "the versions that operator {version} supports are not known here; \
-             take them from its release notes, and write --operator OLDEST..{version}"
+            "hcpctl does not know which OpenShift versions the HyperShift operator {version} \
+             supports; look up the oldest one in the operator's release notes, and write it in \
+             place of OLDEST in --operator OLDEST..{version}"
         )
     })
 }

@@ -61,8 +61,8 @@ impl Credentials {
             Ok(completed) if try_out(endpoints, &completed).await > access => Ok(completed),
             Ok(_) => {
                 note(
-                    "note: the credentials in ETCDCTL_* were tried, and are not used, because \
-                     they give no additional access to etcd",
+                    "note: continuing without the credentials in ETCDCTL_*: they were tried, and \
+                     give no more access to etcd than the connection has without them",
                 );
                 Ok(given)
             }

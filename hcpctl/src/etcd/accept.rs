@@ -49,10 +49,10 @@ impl Accept {
         let kept = members(&diagnosis, true);
         let given_up = members(&diagnosis, false);
         let plan = format!(
-            "Accept cluster {id} as the etcd of {subject}, even if it lacks data that this etcd had \
-             before.\n{diagnosis}\n\
-             {}\nMembers whose data count as correct: {}\nMembers that the next repair replaces at once, \
-             setting their data aside: {}",
+            "Accept the etcd cluster with the ID {id} as the etcd of {subject}, even if it lacks \
+             data that this etcd had before.\n{diagnosis}\n{}\nMembers whose data count as \
+             correct: {}\nMembers that the next repair replaces at once, setting their data \
+             aside: {}",
             turn.plan,
             list(&kept),
             list(&given_up),
@@ -67,12 +67,14 @@ impl Accept {
             |name| now.member(name).is_some_and(|member| member.answers_as.is_some());
         if now.cluster_id != Some(id) || members(&now, true) != kept {
             let hint = if given_up.iter().copied().any(still_serves) {
-                "stop the members whose data you discard, and run this command again"
+                "a member that the plan lists for replacement still answers; stop the members \
+                 whose data you want to discard, and run this command again"
             } else {
                 "run this command again"
             };
             return Err(Exit::Refused
-                .because(format!("the healthy members have changed since the plan; {hint}")));
+                .because(format!("nothing was accepted, because the cluster ID or the healthy \
+                    members have changed since the plan was shown; {hint}")));
         }
         let accepted = Box::pin(executor.accept_cluster()).await?;
         let message = format!("cluster {accepted} is accepted, with the data of {}", list(&kept));

@@ -66,13 +66,15 @@ impl Maintain {
             return Ok(Exit::refused_unless(!turn.plan.is_refusal() && turn.problem.is_none()));
         }
         let steps = if turn.diagnosis.alarms.is_empty() {
-            "Members with much free space are defragmented, one after the other."
+            "Members with much unused space in their database file are defragmented, one after \
+             the other."
         } else {
             "Compaction permanently removes the history of all keys; their current values stay. Then the \
              members are\ndefragmented, one after the other, and the alarm is disarmed."
         };
         let plan = format!(
-            "Free space in the etcd of {subject}.\n{text}\n{steps}\nA member does not answer while it is defragmented."
+            "Reclaim database space in the etcd of {subject}.\n{text}\n{steps}\nA member does not \
+             answer while it is defragmented."
         );
         if !self.consent.ask(management, plan, &json, output).await? {
             return Ok(Exit::Done);

@@ -109,7 +109,9 @@ fn explain(error: ProtectError) -> anyhow::Error {
     match error {
         ProtectError::Discovery(error) => in_flags(error),
         ProtectError::NoDrills(_) => Exit::Usage.because(format!(
-            "{error}\n  hint: add --programs DIRECTORY, --identity-file FILE, or --no-drills"
+            "{error}\n  hint: add --programs DIRECTORY if the etcd program cannot be started, \
+             --identity-file FILE if the private key is missing, or --no-drills to run without \
+             test restores"
         )),
         _ => error.into(),
     }

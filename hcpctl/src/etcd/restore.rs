@@ -257,7 +257,8 @@ impl Restore {
         output: Output,
     ) -> Result<Exit> {
         let plan = format!(
-            "Make a backup of the surviving member, under the name {} in the store. Nothing is restored yet.",
+            "Make a backup of the surviving member, which still has its data, and store the \
+             backup under the name {}. Nothing is restored yet.",
             self.name
         );
         if self.consent.agree(plan, &json!({ "save_survivor": true }), output).await? {

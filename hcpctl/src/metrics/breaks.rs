@@ -12,7 +12,7 @@ use crate::exit::{Exit, Strictness};
 use crate::output::{Output, lines, note};
 
 #[derive(clap::Args)]
-#[command(mut_arg("strict", |flag| flag.help("Exit with 1 after a warning, or if a query about another exporter or target was not checked")))]
+#[command(mut_arg("strict", |flag| flag.help("Also exit with 1 on a warning, or if a query was not checked because it seems to be for another exporter or target")))]
 pub(crate) struct Breaks {
     #[command(flatten)]
     rules: Rules,

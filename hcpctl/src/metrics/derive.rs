@@ -46,7 +46,8 @@ impl Derive {
         live.unfetched.iter().for_each(note);
         match (place, &live.metrics_set) {
             (Some(_), _) => note(format!(
-                "{}\nadd the rules after the present rules of the job, and reload Prometheus",
+                "{}\nadd the printed rules after the job's existing metric relabeling rules, and \
+                 reload Prometheus",
                 unseen_dashboards(&usage)
             )),
             (None, Some(active)) => note(active),
@@ -64,12 +65,12 @@ fn unseen_dashboards(usage: &Usage) -> &'static str {
     let has = |kind| usage.queries().iter().any(|query| query.user.kind == kind);
     match (has(UserKind::Panel), has(UserKind::Logged)) {
         (_, true) => {
-            "the rules do not take into account dashboards that are neither in --queries \
-            nor in the query log"
+            "the rules may drop metrics of dashboards that are neither in --queries nor in the \
+             query log"
         }
         (true, false) => {
-            "the rules do not take into account dashboards that are not in --queries; add \
-             --query-log to include the dashboards that are in use"
+            "the rules may drop metrics of dashboards that are not in --queries; add --query-log \
+             to include the dashboards that are in use"
         }
         (false, false) => {
             "warning: no dashboard queries were found, so the rules may drop metrics that your \

@@ -111,14 +111,18 @@ impl FilterFlags {
         let changed = list.changed_labels()?;
         for name in &changed {
             note(format!(
-                "warning: a rule changes the label {name}, which Prometheus adds after the proxy; move that rule to metric_relabel_configs"
+                "warning: a rule changes the label {name}, but Prometheus adds that label only \
+                 after the proxy has applied the rules; move that rule to metric_relabel_configs \
+                 of the job in Prometheus"
             ));
         }
         let labels = list.target_labels()?;
         for (name, value) in labels.labels {
             if !changed.contains(&*name) {
                 note(format!(
-                    "warning: the rules read the label {name}, so the proxy adds it; set honor_labels in Prometheus"
+                    "warning: the rules read the label {name}, so the proxy adds that label to \
+                     the series; set honor_labels: true for the job in Prometheus, so that \
+                     Prometheus does not rename the label to exported_{name}"
                 ));
             }
             target = target.with_label(name, value);

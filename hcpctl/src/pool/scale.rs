@@ -73,7 +73,8 @@ impl Scale {
             }
         }
         let Some(limit) = limit else {
-            let text = format!("NodePool {id} has its new size; the nodes will follow");
+            let text = format!("NodePool {id} has its new size in its spec; hcpctl does not wait \
+                for the nodes to be added or removed");
             return output.either(text, &self.json(&plan)).map(|()| Exit::Done);
         };
         wait(&plan, &management, limit, &events, output).await
@@ -134,7 +135,8 @@ async fn wait(
         "if a GitOps tool has reverted the size, change the size in that tool's source repository, \
          because running this command again would replace the nodes again"
     } else {
-        "to keep waiting, run the command again"
+        "hcpctl has stopped waiting, but has not cancelled the scaling; to keep waiting, run the \
+         command again"
     };
     note(format!(
         "error: could not confirm that all pools have reached the requested size; {remedy}"

@@ -76,7 +76,8 @@ impl Recover {
         }
         if !matches!(tokio::time::timeout(STOP_TIMEOUT, runs.stop()).await, Ok(Ok(()))) {
             note(
-                "a Lease that locks a recovery was not released, so the next attempt waits 30 seconds",
+                "a Lease that locks a recovery was not released, so when you run the command \
+                 again, it first waits up to 30 seconds for the Lease to expire",
             );
         }
         Err(Exit::Interrupted.because("interrupted; to resume, run the same command again"))
@@ -120,7 +121,9 @@ impl Recover {
         let readiness = during("planning each recovery", standby.check()).await?;
         if readiness.clusters.is_empty() {
             return Err(Exit::Refused
-                .because("no hosted cluster was found; check the store, -n, --site and --except"));
+                .because("no hosted cluster to recover was found in the backup store; check that \
+                    this is the right store, and that -n, --site and --except do not exclude \
+                    every cluster"));
         }
         if !self.shared.consent.ask(&management, plan_text(&readiness), &readiness, output).await? {
             return Ok(Exit::refused_unless(readiness.is_ready()));

@@ -109,7 +109,7 @@ pub(super) const EXAMPLES: &[(&str, &str, &str)] = &[
         "clusters/prod --until now+2h"),
     ("pause", "Pause all clusters with a label",
         "-l tier=gold -n clusters"),
-    ("unpause", "End a pause that was set without --owner",
+    ("unpause", "End a pause that hcpctl has set with the default --owner",
         "clusters/prod"),
     ("dump", "Include the hosted cluster, and pack the result",
         "clusters/prod --hosted --archive must-gather.tar.gz"),

@@ -75,7 +75,8 @@ impl RuleReloader {
     fn apply(&self, proxy: &ProxyService) {
         let applied = proxy.set_endpoint(COMPONENT, self.endpoint());
         if let Err(error) = &applied {
-            tracing::warn!(%error, "the proxy has refused its new rules");
+            tracing::warn!(%error, "cannot apply the reloaded rules; the previous rules stay in \
+                use");
         }
         self.is_current.set((applied.is_ok() && !self.endpoint.is_outdated()).into());
     }
