@@ -118,15 +118,18 @@ impl EtcdMetrics {
         };
         let m = &metrics;
         registry.register("cluster_state", "State of each cluster", m.cluster_state.clone());
-        registry.register("plan", "1 for the action that is planned for each etcd cluster, even \
-            if it is not carried out", m.plan.clone());
+        registry.register(
+            "plan",
+            "1 for the action that is planned for each etcd cluster, even \
+            if it is not carried out",
+            m.plan.clone(),
+        );
         registry.register("member_state", "State of each member", m.member_state.clone());
         registry.register("voters", "Members that vote", m.voters.clone());
         registry.register("healthy_voters", "Healthy members that vote", m.healthy_voters.clone());
         let help = "How many more healthy voters may fail; negative without a quorum";
         registry.register("fault_tolerance", help, m.fault_tolerance.clone());
-        let help =
-            "1 if a problem keeps this program from acting on an etcd cluster; the program's log \
+        let help = "1 if a problem keeps this program from acting on an etcd cluster; the program's log \
              names the problem";
         registry.register("blocked", help, m.blocked.clone());
         let help = "When each cluster was last probed, as Unix time";

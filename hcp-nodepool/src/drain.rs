@@ -522,12 +522,16 @@ impl fmt::Display for Step {
         match self {
             Self::Evict | Self::Skip(_) => Ok(()),
             Self::Terminating => f.write_str(" (being deleted)"),
-            Self::Delete => f.write_str(" (deleted instead of evicted, ignoring any \
-                PodDisruptionBudget, because the drain timeout is near)"),
+            Self::Delete => f.write_str(
+                " (deleted instead of evicted, ignoring any \
+                PodDisruptionBudget, because the drain timeout is near)",
+            ),
             Self::RunsToItsEnd => write!(f, " (labelled {DRAIN_LABEL}=wait-completed)"),
             Self::Protected => f.write_str(" (protected: move or delete it yourself)"),
-            Self::Held => f.write_str(" (not evicted until the node's blocked pods can be evicted \
-                too)"),
+            Self::Held => f.write_str(
+                " (not evicted until the node's blocked pods can be evicted \
+                too)",
+            ),
             Self::AfterOthers => f.write_str(" (leaves after all others)"),
             Self::Blocked(budgets) => match budgets.as_slice() {
                 [budget] => write!(f, " (PodDisruptionBudget {budget} allows no disruption)"),

@@ -40,11 +40,10 @@ impl Handover {
         if management.upgrade_type == UpgradeType::InPlace
             || pool.annotations().contains_key(REPLICAS)
         {
-            let problem =
-                "the pool cannot be handed over between HyperShift and the hcp-nodepool \
+            let problem = "the pool cannot be handed over between HyperShift and the hcp-nodepool \
                  controller, because it has upgradeType InPlace or the annotation \
                  hcp-nodepool/replicas; create a new pool that has neither"
-                    .to_owned();
+                .to_owned();
             return Err(StrategyError { pool: pool.name_any(), field: "spec.management", problem });
         }
         let max_unavailable = match Strategy::of(pool)?.update {

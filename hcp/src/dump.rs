@@ -165,7 +165,8 @@ impl Dump {
         Self {
             management,
             hosted: Err("there is no client for the hosted cluster, because access to its API \
-                was not requested".to_owned()),
+                was not requested"
+                .to_owned()),
             cluster: cluster.into(),
             time: Duration::from_secs(600),
             size: 2 << 30,
@@ -297,8 +298,10 @@ impl Dump {
             }
         };
         if let Some(doubt) = doubt {
-            let why = format!("{doubt}; the logs in the dump may contain unredacted values of the \
-                hosted cluster's Secrets");
+            let why = format!(
+                "{doubt}; the logs in the dump may contain unredacted values of the \
+                hosted cluster's Secrets"
+            );
             output.add_gap(format!("hostedcluster-{name}"), &why);
         }
         let hosted = hosted.filter(|_| is_wanted);

@@ -115,7 +115,8 @@ fn choose(status: &ClusterStatus, wanted: &str) -> Result<(Vec<String>, String)>
         (None, _) if is_id => Ok((
             vec![wanted.to_owned()],
             "note: the cluster's status does not show this problem at the moment, but you can \
-             accept it in advance\n".to_owned(),
+             accept it in advance\n"
+                .to_owned(),
         )),
         _ => {
             let ids = lines(all.filter_map(|problem| Some(format!("  {}", problem.ids.first()?))));

@@ -225,8 +225,11 @@ impl Save {
             compare_settings(&store, &cluster).await;
         }
         // The comparison starts pods, so the question comes before it.
-        let then =
-            self.member.as_ref().map(|name| format!(", and make a backup from the data of {name}")).unwrap_or_default();
+        let then = self
+            .member
+            .as_ref()
+            .map(|name| format!(", and make a backup from the data of {name}"))
+            .unwrap_or_default();
         let plan = format!(
             "Compare the data of the etcd members of {cluster}{then}. A temporary pod reads the volume of each \
              member that is down."
@@ -260,8 +263,10 @@ async fn list_names(store: &BackupStore, output: Output) -> Result<Exit> {
     let names = store.clusters().await?;
     output.either(lines(names.iter().map(|name| Printable::new(name))), &names)?;
     if names.is_empty() {
-        note("no backups were found in the store; only the folders NAME/ and NAMESPACE/NAME/ \
-            directly below the store's path were searched");
+        note(
+            "no backups were found in the store; only the folders NAME/ and NAMESPACE/NAME/ \
+            directly below the store's path were searched",
+        );
     }
     Ok(Exit::Done)
 }

@@ -53,9 +53,10 @@ impl Consent {
             return Ok(true);
         }
         if !io::stdin().is_terminal() {
-            return Err(Exit::Usage
-                .because("there is no terminal to ask for confirmation; add --yes to run the plan \
-                    without the question, or --dry-run to only print the plan"));
+            return Err(Exit::Usage.because(
+                "there is no terminal to ask for confirmation; add --yes to run the plan \
+                    without the question, or --dry-run to only print the plan",
+            ));
         }
         write!(io::stderr(), "Go on? [y/N] ")?;
         let answer = tokio::task::spawn_blocking(|| io::stdin().lines().next()).await?;

@@ -75,7 +75,11 @@ async fn read_cluster_id(kube: &Kube, id: &Id) -> Result<String> {
     let cluster = clusters.get(name.name()).await;
     let cluster =
         cluster.with_context(|| format!("cannot read HostedCluster {id} on {management}"))?;
-    let missing = || format!("{id} has no spec.clusterID yet; run this command again after the \
-        HyperShift operator has set that field");
+    let missing = || {
+        format!(
+            "{id} has no spec.clusterID yet; run this command again after the \
+        HyperShift operator has set that field"
+        )
+    };
     cluster.spec.cluster_id.with_context(missing)
 }

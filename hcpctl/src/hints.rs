@@ -288,8 +288,10 @@ fn replacing_hint(action: NextAction) -> Option<String> {
 fn hint(action: NextAction) -> Option<String> {
     let hint = match action {
         NextAction::Wait => return None,
-        NextAction::Undo => "to undo the unfinished restore, move or recovery, or to finish its \
-            undo, add --undo",
+        NextAction::Undo => {
+            "to undo the unfinished restore, move or recovery, or to finish its \
+            undo, add --undo"
+        }
         NextAction::Salvage => {
             "to make a backup from the volume of the etcd member with the newest data, \
              run `hcpctl backup salvage <CLUSTER>`"

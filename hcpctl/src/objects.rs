@@ -124,10 +124,10 @@ impl Get {
         output.only_text()?;
         // Nobody can hide the values inside the bytes of a Secret.
         if key.contains("/secrets/") && !self.source.show_secrets {
-            return Err(
-                Exit::Usage.because("this etcd key may hold a Secret, because its path contains \
-                    /secrets/; to print its value, add --show-secrets")
-            );
+            return Err(Exit::Usage.because(
+                "this etcd key may hold a Secret, because its path contains \
+                    /secrets/; to print its value, add --show-secrets",
+            ));
         }
         let (store, backup) = self.source.find(self.backup.as_deref(), self.at).await?;
         note(&backup);

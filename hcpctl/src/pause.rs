@@ -158,8 +158,12 @@ impl Shared {
             targets.insert(id.to_string(), target);
         }
         let owner = &self.owner;
-        let line = |id| format!("{id} and its node pools: {action}, with {owner} as the pause's \
-            owner (--owner)");
+        let line = |id| {
+            format!(
+                "{id} and its node pools: {action}, with {owner} as the pause's \
+            owner (--owner)"
+            )
+        };
         let row = |id: &Id| json!({ "cluster": id.to_string(), "action": action, "owner": owner });
         let json = match &clusters {
             Selected::Named(id) => row(id),
@@ -175,8 +179,10 @@ impl Shared {
 
     fn warn_of_pause(&self, cluster: &Id, owner: &PauseOwner) {
         if *owner != self.owner {
-            note(format!("warning: {cluster} is paused by {owner}, and that pause will stay, \
-                because --owner names a different owner"));
+            note(format!(
+                "warning: {cluster} is paused by {owner}, and that pause will stay, \
+                because --owner names a different owner"
+            ));
         }
         if is_runbook(owner) {
             note(format!(

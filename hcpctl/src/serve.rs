@@ -37,11 +37,11 @@ impl Serve {
         output.only_text()?;
         let service = Service::new()?;
         if kube.namespace.is_some() {
-            return Err(
-                Exit::Usage.because("serve works in all namespaces; leave out -n; to choose the \
+            return Err(Exit::Usage.because(
+                "serve works in all namespaces; leave out -n; to choose the \
                     clusters that are backed up or repaired, use the label selectors in the \
-                    --config file")
-            );
+                    --config file",
+            ));
         }
         let mut config = self.config.map(Config::read).transpose()?.unwrap_or_default();
         config.listen = self.listen.unwrap_or(config.listen);

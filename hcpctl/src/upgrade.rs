@@ -162,8 +162,10 @@ impl Run {
                 note(format!("warning: {warning}"));
             }
             if let Err(why) = alerts.check().await {
-                note(format!("warning: hcpctl begins no upgrade step while the alert check fails, \
-                    and the check fails now, because {why}"));
+                note(format!(
+                    "warning: hcpctl begins no upgrade step while the alert check fails, \
+                    and the check fails now, because {why}"
+                ));
             }
             upgrader = upgrader.with_gate(move || {
                 let alerts = alerts.clone();
@@ -179,8 +181,10 @@ impl Run {
             }
         }
         let backups = match pools {
-            Some(_) => "none are taken, because only node pools are upgraded, not the control \
-                plane",
+            Some(_) => {
+                "none are taken, because only node pools are upgraded, not the control \
+                plane"
+            }
             None if backs_up => "before each step of a hosted cluster",
             None => "NONE; add --store",
         };

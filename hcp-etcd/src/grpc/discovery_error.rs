@@ -48,8 +48,10 @@ pub enum DiscoveryError {
         second: EtcdUrl,
     },
     /// The member list has peer URLs that this crate cannot use, such as those of Unix sockets.
-    #[error("etcd's member list has an entry that this program cannot use; find it with `etcdctl \
-        member list`")]
+    #[error(
+        "etcd's member list has an entry that this program cannot use; find it with `etcdctl \
+        member list`"
+    )]
     Members(#[source] TopologyError),
     /// An endpoint is missing from its own member list, as `etcd grpc-proxy` is.
     #[error(

@@ -245,18 +245,24 @@ impl ProbeErrorKind {
             Self::Unauthorized => {
                 "give a user with the right password and role (maintenance calls need the root role)"
             }
-            Self::NoLeader => "try again after etcd has elected a leader; if it elects none, the \
+            Self::NoLeader => {
+                "try again after etcd has elected a leader; if it elects none, the \
                 quorum is lost or this member is cut off, so check that the other members run and \
-                can reach it",
+                can reach it"
+            }
             Self::LoginNeedsQuorum => {
                 "bring the other members back, or authenticate without a password, with a client \
                  certificate whose common name is the etcd user"
             }
-            Self::Overloaded => "try again later; etcd cannot keep up with its requests, so if \
-                this lasts, check the load and the disk latency of the members",
+            Self::Overloaded => {
+                "try again later; etcd cannot keep up with its requests, so if \
+                this lasts, check the load and the disk latency of the members"
+            }
             Self::IsLearner => "wait until the member is a voter",
-            Self::CorruptCluster => "compare the members' hashes at one revision with `etcdctl \
-                endpoint hashkv`, and replace the member whose hash differs",
+            Self::CorruptCluster => {
+                "compare the members' hashes at one revision with `etcdctl \
+                endpoint hashkv`, and replace the member whose hash differs"
+            }
             Self::BadAnswer => {
                 "check that the URL is an etcd client endpoint, of an etcd version that this \
                  program supports"

@@ -245,8 +245,10 @@ impl ExitCause {
     pub const fn words(self) -> &'static str {
         match self {
             Self::Stopped => "it was stopped from outside",
-            Self::LogLost => "its raft log has lost entries that it had already acknowledged to \
-                the leader",
+            Self::LogLost => {
+                "its raft log has lost entries that it had already acknowledged to \
+                the leader"
+            }
             Self::WalCorrupt => "its write-ahead log is damaged",
             Self::BackendCorrupt => "its backend file is damaged",
             Self::RemovedFromCluster => "the cluster has removed it",
@@ -254,8 +256,10 @@ impl ExitCause {
                 "it started without data, as a new member, but the cluster knows that this member \
                  has run before"
             }
-            Self::InitialClusterMismatch => "its --initial-cluster setting does not match the \
-                cluster's member list",
+            Self::InitialClusterMismatch => {
+                "its --initial-cluster setting does not match the \
+                cluster's member list"
+            }
             Self::DiskFull => "its disk is full",
             Self::OutOfMemory => "it ran out of memory",
             Self::AddressInUse => "an address that it listens on is already in use",

@@ -17,8 +17,11 @@ impl Template {
         let Some(map) = objects.find(|object| object.kind() == "ConfigMap") else {
             let model = document.to_json()?;
             if !model.is_object() {
-                return Err(invalid("this is neither the JSON model of a dashboard, which is a \
-                    JSON object, nor a ConfigMap with such a model under the key template".to_owned()));
+                return Err(invalid(
+                    "this is neither the JSON model of a dashboard, which is a \
+                    JSON object, nor a ConfigMap with such a model under the key template"
+                        .to_owned(),
+                ));
             }
             return Ok(Self::of_model(&model));
         };

@@ -98,10 +98,14 @@ impl ErrorKind {
             Self::InvalidStart => "a line must begin with a metric name, a brace or a hash",
             Self::NulByte => "a NUL is allowed only in label values, help texts and comments",
             Self::ExpectedMetadataName => "a metric name must follow HELP, TYPE and UNIT",
-            Self::ExpectedMetadataText => "in a HELP, TYPE or UNIT line, a space and then the \
-                help text, the type or the unit must follow the metric name",
-            Self::UnknownType => "the metric type is not valid in the format in which the metrics \
-                are read",
+            Self::ExpectedMetadataText => {
+                "in a HELP, TYPE or UNIT line, a space and then the \
+                help text, the type or the unit must follow the metric name"
+            }
+            Self::UnknownType => {
+                "the metric type is not valid in the format in which the metrics \
+                are read"
+            }
             Self::UnitNotSuffix => {
                 "the metric name in a UNIT line must end with an underscore \
                 and the unit"
@@ -116,8 +120,10 @@ impl ErrorKind {
             Self::UnclosedQuote => "a quote is not closed",
             Self::NewlineInQuotes => "a newline in quotes must be written as \\n here",
             Self::ExpectedValue => "a value must follow the series",
-            Self::InvalidValue => "the sample's value must be a number, such as 12, 1.5e3, NaN or \
-                +Inf",
+            Self::InvalidValue => {
+                "the sample's value must be a number, such as 12, 1.5e3, NaN or \
+                +Inf"
+            }
             Self::InvalidTimestamp => {
                 "a timestamp must be a whole number of milliseconds in text and a finite number of seconds in OpenMetrics"
             }
@@ -140,8 +146,10 @@ impl ErrorKind {
             Self::TooManyLabels => {
                 "rules that change labels accept at most 1,000 labels per series"
             }
-            Self::TooManySumInputs => "the number of series to sum exceeds the limit, which is \
-                1,000,000 by default",
+            Self::TooManySumInputs => {
+                "the number of series to sum exceeds the limit, which is \
+                1,000,000 by default"
+            }
         }
     }
 
@@ -149,8 +157,10 @@ impl ErrorKind {
     #[must_use]
     pub const fn remedy(self) -> &'static str {
         match self {
-            Self::TooManySumInputs => "sum fewer metric families; a program that uses the library \
-                can also raise the limit with Sums::with_max_inputs",
+            Self::TooManySumInputs => {
+                "sum fewer metric families; a program that uses the library \
+                can also raise the limit with Sums::with_max_inputs"
+            }
             Self::MissingEof => "the body was truncated: scrape again",
             Self::LineTooLong | Self::HeldTooLong => {
                 "shorten the text at its source; a program that uses the library can also raise \
@@ -166,8 +176,10 @@ impl ErrorKind {
                 "fix the target; if the line looks right, check that it ends with LF and not with \
                  CRLF"
             }
-            _ => "fix the target, or remove the line from a saved payload; the standalone metrics \
-                proxy and the library also have an option to skip malformed lines",
+            _ => {
+                "fix the target, or remove the line from a saved payload; the standalone metrics \
+                proxy and the library also have an option to skip malformed lines"
+            }
         }
     }
 }

@@ -75,8 +75,10 @@ impl ExceededLimit {
     #[must_use]
     pub const fn remedy(&self) -> &'static str {
         match self.limit {
-            ScrapeLimit::Samples => "drop more series with relabel rules, or raise the limit \
-                on samples per scrape",
+            ScrapeLimit::Samples => {
+                "drop more series with relabel rules, or raise the limit \
+                on samples per scrape"
+            }
             ScrapeLimit::BodySize | ScrapeLimit::Targets => "raise the limit",
             _ => "drop labels, or raise the limit",
         }

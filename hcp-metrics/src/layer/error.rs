@@ -32,7 +32,9 @@ pub(super) enum LayerError {
     Gzip(#[from] io::Error),
     #[error(transparent)]
     Filter(#[from] FilterError),
-    #[error("the samples that the rules keep exceed {0} bytes, which is the limit; drop more \
-        series with rules, or raise max_kept_bytes of the server's FilterLayer")]
+    #[error(
+        "the samples that the rules keep exceed {0} bytes, which is the limit; drop more \
+        series with rules, or raise max_kept_bytes of the server's FilterLayer"
+    )]
     TooLarge(usize),
 }

@@ -7,8 +7,7 @@ use crate::relabel::{Action, Rules};
 const TARGET_LABELS: [&str; 2] = ["job", "instance"];
 /// The labels that prometheus-operator adds, too.
 const KUBERNETES_LABELS: [&str; 5] = ["container", "endpoint", "namespace", "pod", "service"];
-const REMEDY: &str =
-    "if the rules read labels that Prometheus adds only after the scrape, such as job or \
+const REMEDY: &str = "if the rules read labels that Prometheus adds only after the scrape, such as job or \
      namespace, write the rules without these labels, or give the filter their values with \
      `FilterOptions::with_target_labels`";
 

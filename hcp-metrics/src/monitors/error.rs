@@ -15,8 +15,10 @@ pub enum MonitorError {
     #[error(transparent)]
     Set(#[from] SreNotLoaded),
     /// HyperShift has no monitor for the component.
-    #[error("HyperShift creates no ServiceMonitor or PodMonitor for {component}; scrape it with a \
-        monitor of your own")]
+    #[error(
+        "HyperShift creates no ServiceMonitor or PodMonitor for {component}; scrape it with a \
+        monitor of your own"
+    )]
     NoMonitor {
         /// The component.
         component: Component,

@@ -153,8 +153,12 @@ impl ProxyMetrics {
             "Bytes sent to scrapers, without headers",
             self.sent.clone(),
         );
-        registry.register("samples", "Samples by what the rules did with them: kept, dropped or \
-            summed", self.samples.clone());
+        registry.register(
+            "samples",
+            "Samples by what the rules did with them: kept, dropped or \
+            summed",
+            self.samples.clone(),
+        );
         let help = "Malformed lines that were skipped";
         registry.register("malformed_lines", help, self.malformed.clone());
         let help = "Samples that Prometheus discards, because the rules gave them the labels of another series";

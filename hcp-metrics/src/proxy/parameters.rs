@@ -18,8 +18,10 @@ pub(super) fn forwarded<'q>(
     let shown = if query.contains(&format!("{name}=")) { decoded(name) } else { "…".to_owned() };
     warning.call_once(|| {
         let effect = match allowed {
-            Some(_) => "is refused, so the scrape fails; add it to the parameters that the proxy \
-                forwards, or remove it from params in the scrape configuration",
+            Some(_) => {
+                "is refused, so the scrape fails; add it to the parameters that the proxy \
+                forwards, or remove it from params in the scrape configuration"
+            }
             None => "is ignored; remove it from the scrape",
         };
         tracing::warn!(component, "the query parameter {shown:?} {effect}");

@@ -301,7 +301,13 @@ impl<'a> Scrape<'a> {
             return Err(Refusal::new("component", StatusCode::NOT_FOUND, text));
         };
         let query = head.uri.query().unwrap_or_default();
-        let query = parameters::forwarded(query, endpoint.parameters.as_deref(), component, warning).map_err(|name| {
+        let query = parameters::forwarded(
+            query,
+            endpoint.parameters.as_deref(),
+            component,
+            warning,
+        )
+        .map_err(|name| {
             let text = format!(
                 "the query parameter {name} is not forwarded, so the scrape is refused; add it to \
                  the parameters that the proxy forwards, or remove it from params in the scrape \

@@ -167,8 +167,11 @@ impl TenantProxy {
             return answer;
         }
         if !state.is_ready {
-            return plain(StatusCode::SERVICE_UNAVAILABLE, "the proxy has no rules or targets yet; \
-                it answers as soon as it has loaded them; if this lasts, see the log of the proxy");
+            return plain(
+                StatusCode::SERVICE_UNAVAILABLE,
+                "the proxy has no rules or targets yet; \
+                it answers as soon as it has loaded them; if this lasts, see the log of the proxy",
+            );
         }
         let host = request.headers().get(HOST).and_then(|host| host.to_str().ok());
         match (request.method() == Method::GET, path, host) {

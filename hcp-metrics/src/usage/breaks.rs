@@ -269,8 +269,12 @@ impl fmt::Display for Break {
         match (self.harmed, &self.example) {
             (0, None) => f.write_str(" (not in the payload yet)"),
             (0, Some(labels)) => {
-                write!(f, " (not in the payload yet, but this would affect later series such as \
-                    {})", Printable::new(labels))
+                write!(
+                    f,
+                    " (not in the payload yet, but this would affect later series such as \
+                    {})",
+                    Printable::new(labels)
+                )
             }
             (harmed, _) => write!(f, " ({harmed} of {} series)", self.selected),
         }

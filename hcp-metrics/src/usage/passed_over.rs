@@ -40,8 +40,10 @@ impl fmt::Display for PassReason {
             Self::OtherSource => "it does not query Prometheus",
             Self::OtherFormat => "the text is neither YAML nor JSON",
             Self::NoQuery => "no query was found",
-            Self::OtherLines => "some lines of the log are not queries; only those lines were \
-                skipped, and the first is",
+            Self::OtherLines => {
+                "some lines of the log are not queries; only those lines were \
+                skipped, and the first is"
+            }
         })
     }
 }

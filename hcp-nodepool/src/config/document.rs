@@ -162,8 +162,10 @@ impl Document {
         let fields: &'static [Field] = match self.kind() {
             (_, kind) if is_tuning != (self.key == "tuning") => {
                 let other = if is_tuning { "spec.tuningConfig" } else { "spec.config" };
-                let cause = format!("HyperShift accepts no {kind:?} in this key; put the manifest \
-                    in a ConfigMap that the NodePool lists in {other}");
+                let cause = format!(
+                    "HyperShift accepts no {kind:?} in this key; put the manifest \
+                    in a ConfigMap that the NodePool lists in {other}"
+                );
                 return Err(self.error(self.line + 1, cause));
             }
             ("machineconfiguration.openshift.io/v1", "MachineConfig") => {

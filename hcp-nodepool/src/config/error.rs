@@ -25,8 +25,10 @@ pub enum ConfigError {
         cause: serde_json::Error,
     },
     /// A pool refers to a `ConfigMap` that is missing.
-    #[error("NodePool {pool}: {path} refers to ConfigMap {name}, which is missing from the input; \
-        add it")]
+    #[error(
+        "NodePool {pool}: {path} refers to ConfigMap {name}, which is missing from the input; \
+        add it"
+    )]
     Missing {
         /// The name of the pool.
         pool: String,

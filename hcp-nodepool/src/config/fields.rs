@@ -131,8 +131,11 @@ pub(crate) const POOL: &[Field] = &[
     nothing("/spec/taints", NEW),
     nothing("/spec/nodeDrainTimeout", EXISTING),
     nothing("/spec/nodeVolumeDetachTimeout", EXISTING),
-    nothing("/spec/management/autoRepair", "this setting only decides whether nodes that are not \
-        ready get replaced"),
+    nothing(
+        "/spec/management/autoRepair",
+        "this setting only decides whether nodes that are not \
+        ready get replaced",
+    ),
     nothing("/spec/management", LATER),
     nothing("/metadata/annotations/hcp-nodepool~1strategy", LATER),
     nothing("/spec/pausedUntil", PAUSED),
@@ -186,8 +189,10 @@ pub(crate) const CLUSTER: &[Field] = &[
 ];
 
 /// The static pod through which nodes reach the API server over a proxy. Its image comes with the control plane.
-pub(crate) const PROXY_POD: &[Field] =
-    &[named("image of the static pod that proxies each node's traffic to the API server", config("/spec"))];
+pub(crate) const PROXY_POD: &[Field] = &[named(
+    "image of the static pod that proxies each node's traffic to the API server",
+    config("/spec"),
+)];
 
 /// `HyperShift` adds these addresses to `noProxy` of the nodes.
 pub(crate) const NO_PROXY: &[Field] = &[config("/spec/networking/machineNetwork")];

@@ -302,8 +302,10 @@ impl fmt::Display for Cause {
     /// Writes one line, whatever the objects contain.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let text = match self {
-            Self::Refused { message } => format!("HyperShift has stopped updating this pool: \
-                {message}"),
+            Self::Refused { message } => format!(
+                "HyperShift has stopped updating this pool: \
+                {message}"
+            ),
             Self::ControlPlane { message } => format!("the control plane is not ready: {message}"),
             Self::Paused { by } => format!("paused by {by}"),
             Self::NotStarted => "HyperShift has not begun to roll out the spec".to_owned(),
@@ -315,7 +317,8 @@ impl fmt::Display for Cause {
                 "the strategy OnDelete keeps old machines until somebody deletes them".to_owned()
             }
             Self::NoController => "no hcp-nodepool controller has reported a status for the \
-                pool's current spec".to_owned(),
+                pool's current spec"
+                .to_owned(),
             Self::Controller { message } => format!("the controller reports: {message}"),
             Self::Quota { message } => format!("a quota is used up: {message}"),
             Self::Instance { message } => format!("the instance is not ready: {message}"),
@@ -343,8 +346,10 @@ impl fmt::Display for Cause {
             Self::Termination { message } => format!("the deletion has not finished: {message}"),
             Self::Updating => "the node is being updated in place".to_owned(),
             Self::UpdateFailed { message } => format!("the update in place has failed: {message}"),
-            Self::Unexplained { message } => format!("no cause was found; the state of the \
-                rollout is: {message}"),
+            Self::Unexplained { message } => format!(
+                "no cause was found; the state of the \
+                rollout is: {message}"
+            ),
             Self::HeldByRestore => {
                 "a restore keeps the machine paused until its Node is ready".to_owned()
             }

@@ -71,11 +71,14 @@ impl<'a> Comparison<'a> {
         let mut changes = if check_usable(&self.before, old).is_ok() {
             self.differences(old, new)?
         } else {
-            let why =
-                "the nodes still run the last configuration that HyperShift accepted, which this \
+            let why = "the nodes still run the last configuration that HyperShift accepted, which this \
                  preview cannot see, so it cannot tell whether the new one differs";
-            let repair =
-                change(Effect::Unknown, "a missing or invalid configuration is corrected", "spec", why);
+            let repair = change(
+                Effect::Unknown,
+                "a missing or invalid configuration is corrected",
+                "spec",
+                why,
+            );
             [vec![repair], self.differences(&without_config(old), &without_config(new))?].concat()
         };
         let refusal =
@@ -266,8 +269,12 @@ fn side_effects(
         old.is_some() && old != new && new.as_deref() != Some("true")
     };
     if pauses(before, old).into_iter().zip(pauses(after, new)).any(may_end) {
-        add(Effect::Unknown, "spec.pausedUntil changed, so the pause may end, and any changes \
-            made during the pause then roll out", "spec.pausedUntil");
+        add(
+            Effect::Unknown,
+            "spec.pausedUntil changed, so the pause may end, and any changes \
+            made during the pause then roll out",
+            "spec.pausedUntil",
+        );
     }
     let is_in_place = |update| matches!(update, Update::InPlace { .. });
     if self::update(old).is_ok_and(is_in_place) && !is_in_place(update) {

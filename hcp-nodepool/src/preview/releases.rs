@@ -65,7 +65,9 @@ impl<'a> Releases<'a> {
         }
         let skew = versions.skew_of_spec()?;
         let is_ahead = skew.iter().any(|found| matches!(found.rule, SkewRule::NodesAhead { .. }));
-        is_ahead.then_some("the pool's release would be newer than the control plane; upgrade the \
-            HostedCluster first")
+        is_ahead.then_some(
+            "the pool's release would be newer than the control plane; upgrade the \
+            HostedCluster first",
+        )
     }
 }

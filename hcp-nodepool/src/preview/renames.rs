@@ -58,16 +58,20 @@ fn release(releases: &Releases<'_>, old: &NodePool, new: &NodePool) -> Option<Re
     let doubt = match releases.of(old).zip(releases.of(new)) {
         Some((old, new)) if old != new => return None,
         Some(_) => None,
-        None => Some("one image is given by tag and the other by digest; nodes roll unless both \
-            are the same release, which you can check in the registry"),
+        None => Some(
+            "one image is given by tag and the other by digest; nodes roll unless both \
+            are the same release, which you can check in the registry",
+        ),
     };
     Some(Rename { kind: "NodePool", path: RELEASE, reach: Reach::Config, doubt })
 }
 
 /// One pool names its AMI, and the other takes that of its release.
 fn ami(old: &NodePool, new: &NodePool) -> Option<Rename> {
-    let unknown = Some("the pool switches between an explicit AMI and the release's default AMI, \
-        which this preview does not know; machines change only if the two differ");
+    let unknown = Some(
+        "the pool switches between an explicit AMI and the release's default AMI, \
+        which this preview does not know; machines change only if the two differ",
+    );
     let doubt = match (aws(old, "ami"), aws(new, "ami")) {
         (None, Some(pinned)) => match reported_ami(old) {
             Some(used) if used != pinned => return None,
@@ -113,9 +117,10 @@ fn ssh_secret(old: Side<'_>, new: Side<'_>) -> Option<Rename> {
             .filter(|name| !name.is_empty())
     };
     let has_key = |(state, pool): Side<'_>| state.ssh_key(pool).is_some();
-    let doubt =
-        (!has_key(old) || !has_key(new)).then_some("nodes change only if the SSH key differs; add \
-            the old and the new Secret to the input, so that the preview can compare the keys");
+    let doubt = (!has_key(old) || !has_key(new)).then_some(
+        "nodes change only if the SSH key differs; add \
+            the old and the new Secret to the input, so that the preview can compare the keys",
+    );
     (name(old)? != name(new)?).then_some(Rename {
         kind: "HostedCluster",
         path: "spec.sshKey.name",

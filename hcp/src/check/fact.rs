@@ -86,8 +86,10 @@ impl fmt::Display for Fact {
                     )
                 }
                 Login::ExternalOidc => format!("{object}: external OIDC replaces the OAuth server"),
-                _ => format!("{object}: users log in through the cluster's identity providers; \
-                    there is no kubeadmin"),
+                _ => format!(
+                    "{object}: users log in through the cluster's identity providers; \
+                    there is no kubeadmin"
+                ),
             },
             Self::RedirectUrl { object, provider, url } => {
                 let unknown = "unknown, because the HostedCluster has no \

@@ -226,8 +226,11 @@ impl Source {
     /// Adds a gap if a namespace is missing. Its lists would be empty, without an error.
     async fn expect_namespace(&self, name: &str) {
         if self.get(&format!("/api/v1/namespaces/{name}")).await.is_none() {
-            self.add_gap(&format!("namespaces/{name}"), "cannot be read; check its name, and \
-                that you may get this namespace");
+            self.add_gap(
+                &format!("namespaces/{name}"),
+                "cannot be read; check its name, and \
+                that you may get this namespace",
+            );
         }
     }
 

@@ -84,8 +84,11 @@ impl Output {
             let mut state = self.state();
             let bytes = state.bytes + (header.len() + content.len()) as u64;
             if bytes > self.size {
-                let problem = format!("the dump has reached its limit of {} bytes; to \
-                    collect more, dump again with a higher size limit", self.size);
+                let problem = format!(
+                    "the dump has reached its limit of {} bytes; to \
+                    collect more, dump again with a higher size limit",
+                    self.size
+                );
                 return Err(io::Error::other(problem));
             }
             state.bytes = bytes;

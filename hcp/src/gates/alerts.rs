@@ -86,10 +86,12 @@ impl Alerts {
         if self.is_alertmanager {
             return Vec::new();
         }
-        self.unmatched_labels()
-            .await
-            .unwrap_or_else(|error| vec![format!("cannot verify that the alert filter can match \
-                any alert: {error}")])
+        self.unmatched_labels().await.unwrap_or_else(|error| {
+            vec![format!(
+                "cannot verify that the alert filter can match \
+                any alert: {error}"
+            )]
+        })
     }
 
     async fn unmatched_labels(&self) -> Result<Vec<String>, PrometheusError> {
@@ -176,8 +178,11 @@ impl Alerts {
         let list = list
             .filter(|list| list.is_array() || (list.is_null() && answer["status"] == "success"));
         let list = list.map(items).ok_or_else(|| {
-            GateError::Closed("the server's answer has no list of alerts; check the URL of \
-                Prometheus or Alertmanager".to_owned())
+            GateError::Closed(
+                "the server's answer has no list of alerts; check the URL of \
+                Prometheus or Alertmanager"
+                    .to_owned(),
+            )
         })?;
         self.none_fires(list, external)
     }

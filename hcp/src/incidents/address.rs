@@ -36,10 +36,12 @@ pub fn judge(cluster: &HostedCluster, answer: &Answer) -> Option<Incident> {
         Answer::NoHandshake(error) => {
             ("TLS", error, "the load balancer or the router answers, but reaches no API server")
         }
-        Answer::WrongCertificate(error) => {
-            ("TLS", error, "check the certificate that this address serves, and that the address \
-                points to this cluster and not to another server")
-        }
+        Answer::WrongCertificate(error) => (
+            "TLS",
+            error,
+            "check the certificate that this address serves, and that the address \
+                points to this cluster and not to another server",
+        ),
     };
     let endpoint =
         cluster.status.as_ref().and_then(|status| status.control_plane_endpoint.as_ref());

@@ -85,9 +85,12 @@ pub fn judge(chain: &Chain, now: Timestamp) -> Option<Incident> {
     let begun = chain.links.first()?.since;
     let is_slow = now.duration_since(begun) >= WHOLE;
     (is_slow || now.duration_since(holder.since) >= STEP).then(|| {
-        let lines =
-            ["the deletion is stuck; each object waits for the next one in this list to be \
-                deleted, so look at the last one".to_owned(), chain.to_string()];
+        let lines = [
+            "the deletion is stuck; each object waits for the next one in this list to be \
+                deleted, so look at the last one"
+                .to_owned(),
+            chain.to_string(),
+        ];
         Incident::new(Reason::SlowDeletion, holder.object.clone(), &lines, Topic::Other)
             .since(Some(begun))
             .then(NextAction::InspectObject)

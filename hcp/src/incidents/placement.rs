@@ -84,7 +84,8 @@ fn incident(node: &str, place: &str, crowd: &[&str]) -> Incident {
     let lines = [
         format!("{} are {place}; if it fails, etcd loses its quorum", crowd.join(", ")),
         "to find out why the members are not spread out, look at the labels and taints of the \
-         management cluster's nodes, and at the zones of the members' volumes".to_owned(),
+         management cluster's nodes, and at the zones of the members' volumes"
+            .to_owned(),
     ];
     Incident::new(Reason::EtcdPlacement, ObjectName::global("Node", node), &lines, Topic::Other)
         .with(crowd.iter().copied())

@@ -178,8 +178,11 @@ impl Config {
     pub(super) fn open(&self) -> Result<Option<BackupStore>, ConfigError> {
         let refuse = |key, problem| Err(ConfigError::Setting { key, problem });
         if !self.repairs.is_empty() && self.directory.is_none() {
-            return refuse("directory", "repairs need a directory for the snapshots that are taken \
-                before an etcd member is replaced; set this to the path of a writable directory");
+            return refuse(
+                "directory",
+                "repairs need a directory for the snapshots that are taken \
+                before an etcd member is replaced; set this to the path of a writable directory",
+            );
         }
         if !self.backups.is_empty() && self.store.is_none() {
             return refuse("store", "backups need a store; set store.url");

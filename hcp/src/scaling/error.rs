@@ -36,9 +36,11 @@ pub enum ScaleError {
         cause: serde_json::Error,
     },
     /// Another pool has taken the name of a planned one.
-    #[error("NodePool {pool} was deleted and created again after the scaling was planned, so the \
+    #[error(
+        "NodePool {pool} was deleted and created again after the scaling was planned, so the \
         new pool was not changed; check that you want to scale the new pool, and then start the \
-        scaling again")]
+        scaling again"
+    )]
     Replaced {
         /// `NAMESPACE/NAME`.
         pool: String,

@@ -89,7 +89,8 @@ impl Accept {
                 )
             }
             None => "The newest backup shows no loss of data that needs to be accepted. If you go \
-                on, your decision is still recorded in the store.".to_owned(),
+                on, your decision is still recorded in the store."
+                .to_owned(),
         };
         let plan = format!(
             "Accept the present data and members of {cluster} as correct. If `hcpctl etcd \

@@ -72,9 +72,10 @@ impl Accept {
             } else {
                 "run this command again"
             };
-            return Err(Exit::Refused
-                .because(format!("nothing was accepted, because the cluster ID or the healthy \
-                    members have changed since the plan was shown; {hint}")));
+            return Err(Exit::Refused.because(format!(
+                "nothing was accepted, because the cluster ID or the healthy \
+                    members have changed since the plan was shown; {hint}"
+            )));
         }
         let accepted = Box::pin(executor.accept_cluster()).await?;
         let message = format!("cluster {accepted} is accepted, with the data of {}", list(&kept));

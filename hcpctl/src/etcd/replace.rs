@@ -84,8 +84,11 @@ impl OnHost {
         }
         let hints = match &outcome {
             Outcome::Refused(plan) => hints_for(&plan.reasons),
-            Outcome::TimedOut(_) => vec!["hcpctl has stopped waiting; to resume, run the same \
-                command again".to_owned()],
+            Outcome::TimedOut(_) => vec![
+                "hcpctl has stopped waiting; to resume, run the same \
+                command again"
+                    .to_owned(),
+            ],
             _ => Vec::new(),
         };
         let exit = conclude(Ok(outcome), &Subject::Endpoints, output)?;

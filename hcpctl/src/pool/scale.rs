@@ -73,8 +73,10 @@ impl Scale {
             }
         }
         let Some(limit) = limit else {
-            let text = format!("NodePool {id} has its new size in its spec; hcpctl does not wait \
-                for the nodes to be added or removed");
+            let text = format!(
+                "NodePool {id} has its new size in its spec; hcpctl does not wait \
+                for the nodes to be added or removed"
+            );
             return output.either(text, &self.json(&plan)).map(|()| Exit::Done);
         };
         wait(&plan, &management, limit, &events, output).await

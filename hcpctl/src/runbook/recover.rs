@@ -120,10 +120,11 @@ impl Recover {
         }
         let readiness = during("planning each recovery", standby.check()).await?;
         if readiness.clusters.is_empty() {
-            return Err(Exit::Refused
-                .because("no hosted cluster to recover was found in the backup store; check that \
+            return Err(Exit::Refused.because(
+                "no hosted cluster to recover was found in the backup store; check that \
                     this is the right store, and that -n, --site and --except do not exclude \
-                    every cluster"));
+                    every cluster",
+            ));
         }
         if !self.shared.consent.ask(&management, plan_text(&readiness), &readiness, output).await? {
             return Ok(Exit::refused_unless(readiness.is_ready()));

@@ -31,13 +31,17 @@ pub enum ProtobufErrorKind {
     )]
     LateHeader,
     /// A metric that is longer than `max_line_bytes`. Its name and labels count once for each bucket.
-    #[error("one metric is larger than the limit, which is 1 MiB by default; if such metrics are \
-        expected, raise max_line_bytes in the library's FilterOptions")]
+    #[error(
+        "one metric is larger than the limit, which is 1 MiB by default; if such metrics are \
+        expected, raise max_line_bytes in the library's FilterOptions"
+    )]
     MetricTooLong,
     /// A family whose kept part is longer than `max_family_bytes`.
-    #[error("the kept series of one metric family are larger than the limit, which is 64 MiB by \
+    #[error(
+        "the kept series of one metric family are larger than the limit, which is 64 MiB by \
         default; drop more of these series with rules, or raise max_family_bytes in the library's \
-        FilterOptions")]
+        FilterOptions"
+    )]
     FamilyTooLong,
     /// A name, a label or a type that is also invalid in text.
     #[error("{}; fix the target or the rules", .0.rule())]

@@ -26,8 +26,12 @@ pub(super) fn check(subject: &Subject<'_>, findings: &mut Findings) {
                 let reason = format!("the regex needs whitespace (byte {at}), and {what} has none");
                 (reason, WHITESPACE)
             }
-            None => ("the regex matches only text that cannot occur in a series, such as a metric \
-                name that is empty or contains the separator".to_owned(), COMPARE),
+            None => (
+                "the regex matches only text that cannot occur in a series, such as a metric \
+                name that is empty or contains the separator"
+                    .to_owned(),
+                COMPARE,
+            ),
         }
     } else {
         return;

@@ -312,7 +312,9 @@ impl fmt::Display for Effect {
             Self::CopyRoot(_, root) => write!(f, "copy {root}"),
             Self::CopyPoolStatus(_, pool) => write!(f, "copy the status of {pool}"),
             Self::Mark(object) => write!(f, "mark {object} as a copy"),
-            Self::MarkNamespace => f.write_str("annotate the namespace as created by this operation, so that an undo deletes it"),
+            Self::MarkNamespace => f.write_str(
+                "annotate the namespace as created by this operation, so that an undo deletes it",
+            ),
             Self::ForgetAvailability(cluster) => write!(f, "mark {cluster} as not yet available"),
             Self::LabelPlane(plane, _) => write!(f, "label {plane} for Cluster API"),
             Self::SetOwners(object, _) => write!(f, "set the owners of {object}"),

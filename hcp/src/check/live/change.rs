@@ -60,8 +60,10 @@ impl Change {
             is_empty = false;
         }
         if is_empty {
-            return Err(input.lacks("HostedCluster, NodePool, ConfigMap or Secret of this cluster (objects \
-                of other clusters or namespaces do not count)"));
+            return Err(input.lacks(
+                "HostedCluster, NodePool, ConfigMap or Secret of this cluster (objects \
+                of other clusters or namespaces do not count)",
+            ));
         }
         Ok(change)
     }

@@ -36,8 +36,10 @@ pub struct Certificate {
 /// Bytes that should be a certificate.
 #[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{place} has a certificate that cannot be read as X.509; replace that certificate with a \
-    valid one")]
+#[error(
+    "{place} has a certificate that cannot be read as X.509; replace that certificate with a \
+    valid one"
+)]
 pub struct UnreadableCertificate {
     /// The object that has the bytes.
     pub place: Box<ObjectName>,

@@ -10,8 +10,10 @@ pub(super) fn leak(kind: &str, finalizer: &str) -> &'static str {
         (
             "HostedCluster",
             "hypershift.io/aws-oidc-discovery" | "hypershift.io/gcp-oidc-discovery",
-        ) => "the cluster's OIDC documents in their bucket, so the cloud could go on trusting the \
-            cluster's service account tokens",
+        ) => {
+            "the cluster's OIDC documents in their bucket, so the cloud could go on trusting the \
+            cluster's service account tokens"
+        }
         ("HostedCluster", "openshift.io/destroy-cluster") => {
             "the network and the roles in the cloud; run `hypershift destroy cluster` again instead"
         }

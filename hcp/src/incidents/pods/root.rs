@@ -180,8 +180,11 @@ impl Dependencies<'_> {
         let is_generated = ["Secret", "ConfigMap"].contains(&&*object.kind)
             && self.cluster.is_some_and(|cluster| !is_named_in_spec(cluster, &object.name));
         let (advice, wait) = if is_generated {
-            ("HyperShift generates it, so do not create it; if it stays missing, read the log of \
-                control-plane-operator", Some(PodWait::GeneratedObject))
+            (
+                "HyperShift generates it, so do not create it; if it stays missing, read the log of \
+                control-plane-operator",
+                Some(PodWait::GeneratedObject),
+            )
         } else {
             ("create it again", None)
         };

@@ -60,8 +60,10 @@ pub(super) fn check_tls(
     let problem = match files {
         [Some(_), Some(_)] => return Ok(()),
         [None, None] if !sends_token => return Ok(()),
-        [None, None] => "without TLS, the bearer token would travel as clear text; set both \
-            certificate_file and key_file",
+        [None, None] => {
+            "without TLS, the bearer token would travel as clear text; set both \
+            certificate_file and key_file"
+        }
         _ => "set both this and key_file",
     };
     Err(ConfigError::Setting { key, problem })

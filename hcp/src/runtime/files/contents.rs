@@ -216,8 +216,11 @@ impl Contents {
             // The newest change is often the fault itself, and must outlast its grace time.
             let later = newest.checked_add(SignedDuration::from_mins(16)).unwrap_or(newest);
             if (newest..later).contains(&saved) {
-                (saved, "when the files were last saved (for a folder or a pipe: now), because \
-                    they do not say when they were collected")
+                (
+                    saved,
+                    "when the files were last saved (for a folder or a pipe: now), because \
+                    they do not say when they were collected",
+                )
             } else {
                 (
                     later,

@@ -62,8 +62,10 @@ impl Folders {
             self.bytes += loose.add(name, origin, file);
         }
         if self.bytes > ALL_BYTES {
-            return Err(io::Error::other("its objects exceed the limit of 1 GiB; give a dump of a \
-                single cluster, such as one from `hcpctl dump`"));
+            return Err(io::Error::other(
+                "its objects exceed the limit of 1 GiB; give a dump of a \
+                single cluster, such as one from `hcpctl dump`",
+            ));
         }
         Ok(())
     }
@@ -108,8 +110,12 @@ impl Folders {
             lost.retain(|id| self.dumps.values().all(|dump| !dump.clusters().contains(id)));
             let text = format!("{} is an older dump, and was left out", shown(&older));
             if !is_certain {
-                all.unreadable.push(format!("{} was left out, because it has the same cluster as \
-                    {}, and may be older or newer; give only the newer folder", shown(&older), shown(&newer)));
+                all.unreadable.push(format!(
+                    "{} was left out, because it has the same cluster as \
+                    {}, and may be older or newer; give only the newer folder",
+                    shown(&older),
+                    shown(&newer)
+                ));
             } else if lost.is_empty() {
                 all.notes.push(text);
             } else {

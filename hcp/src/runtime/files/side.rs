@@ -59,8 +59,11 @@ impl Side {
             let mut value = object.to_json().map_err(|error| causes(&error))?;
             // `kubectl` writes the kind of a list after its items.
             if object.kind().is_empty() && value.get("items").is_some() {
-                return Err("the file seems to be truncated: its list lacks the field kind, which \
-                    kubectl writes after the items; get the whole file".to_owned());
+                return Err(
+                    "the file seems to be truncated: its list lacks the field kind, which \
+                    kubectl writes after the items; get the whole file"
+                        .to_owned(),
+                );
             }
             // OpenShift has its own kinds `Node` and `Machine`.
             let group = text(&value["apiVersion"]).split('/').next().unwrap_or_default();

@@ -57,8 +57,10 @@ fn host_of(entry: &Value, cluster: &HostedCluster) -> Result<String, Error> {
     let name = entry["names"][0].as_str().or(cluster.spec.kube_api_server_dns_name.as_deref());
     Ok(name
         .or_else(published)
-        .ok_or("the host name to check is unknown: an entry of namedCertificates has no names, \
-            and the cluster has published no address yet")?
+        .ok_or(
+            "the host name to check is unknown: an entry of namedCertificates has no names, \
+            and the cluster has published no address yet",
+        )?
         .replacen('*', "api", 1))
 }
 

@@ -230,6 +230,9 @@ mod tests {
             assert_eq!(read_counters(pieces).await.unwrap(), whole, "{size}");
         }
         let cut = read_counters(text.trim_end().as_bytes()).await.unwrap_err();
-        assert_eq!(cut.to_string(), "the API server's metrics were cut off in the middle of a line");
+        assert_eq!(
+            cut.to_string(),
+            "the API server's metrics were cut off in the middle of a line"
+        );
     }
 }

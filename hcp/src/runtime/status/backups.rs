@@ -27,14 +27,21 @@ pub(crate) fn of_backups(
             key.name
         )
     });
-    let shards =
-        has_shards.then(|| "the shards of etcd are not saved: the cluster keeps some resources in \
+    let shards = has_shards.then(|| {
+        "the shards of etcd are not saved: the cluster keeps some resources in \
             additional etcd clusters, which backups do not contain; back those up with another \
-            tool".to_owned());
+            tool"
+            .to_owned()
+    });
     let problem = |reason| move |text| Problem::finding(Scope::Backup, text).because(reason);
     let loss = newest.and_then(Backup::open_loss).map(|loss| {
-        data_loss(format!("{loss}; restore the data from before the loss, or accept the loss with \
-            `hcpctl backup accept`"), Reason::BackupIncomplete)
+        data_loss(
+            format!(
+                "{loss}; restore the data from before the loss, or accept the loss with \
+            `hcpctl backup accept`"
+            ),
+            Reason::BackupIncomplete,
+        )
     });
     let incomplete =
         loss.into_iter().chain(keys.chain(shards).map(problem(Reason::BackupIncomplete)));

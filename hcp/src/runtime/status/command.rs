@@ -14,7 +14,8 @@ use crate::runtime::config::StoreConfig;
 
 // A shell refuses a command with one of these placeholders. That is intended: without its
 // recipients, the command would put a plain snapshot into an encrypted store.
-const UNKNOWN_STORE: &str = "--store and the other flags of your backup store, with --recipients-file if it is encrypted";
+const UNKNOWN_STORE: &str =
+    "--store and the other flags of your backup store, with --recipients-file if it is encrypted";
 const UNKNOWN_RECIPIENTS: &str = "--recipients-file FILE, if the store is encrypted";
 
 const LARGER_CLAIM: &str = r#"{"spec":{"resources":{"requests":{"storage":"<SIZE>"}}}}"#;
@@ -188,7 +189,9 @@ impl KnownStore {
         if let Some(file) = &config.recipients_file {
             command.flag("--recipients-file", file.display())
         } else if !config.recipients.is_empty() {
-            command.arg("--recipients-file").placeholder("FILE with the public age keys that encrypt the backups")
+            command
+                .arg("--recipients-file")
+                .placeholder("FILE with the public age keys that encrypt the backups")
         } else if matches!(self, Self::OfReader(_)) {
             command.placeholder(UNKNOWN_RECIPIENTS)
         } else {

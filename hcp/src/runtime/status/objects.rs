@@ -168,7 +168,8 @@ impl<'a> ClusterView<'a> {
         let mut gaps = conditions::gaps(&deviations);
         if self.cluster.spec.has_auto_node() {
             let why = "spec.autoNode creates nodes without a node pool, and only the machines of \
-                node pools are checked".to_owned();
+                node pools are checked"
+                .to_owned();
             gaps.extend(Seen::<()>::Absent(why).gap(Part::Karpenter));
         }
         gaps

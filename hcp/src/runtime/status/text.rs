@@ -118,7 +118,10 @@ impl fmt::Display for ClusterStatus {
             [action.time.to_string(), action.reason.clone(), action.message.clone()]
         })?;
         if let Some(chain) = self.deletion_under_way() {
-            writeln!(f, "\nthe deletion is under way; each object waits for the deletion of the next one")?;
+            writeln!(
+                f,
+                "\nthe deletion is under way; each object waits for the deletion of the next one"
+            )?;
             quote(f, &chain)?;
         }
         self.problems.iter().try_for_each(|problem| write!(f, "\n{problem}"))?;

@@ -278,9 +278,12 @@ impl Work {
             Activity::Deletion => "the deletion",
         };
         let Some(since) = self.since else { return format!("{subject} began at an unknown time") };
-        let limit = self
-            .limit
-            .map(|limit| format!("; more than {} counts as a problem", span((limit.as_secs() / 60).cast_signed())));
+        let limit = self.limit.map(|limit| {
+            format!(
+                "; more than {} counts as a problem",
+                span((limit.as_secs() / 60).cast_signed())
+            )
+        });
         let age = span(now.duration_since(since).as_mins().max(0));
         format!("{subject} has taken {age} so far{}", limit.unwrap_or_default())
     }

@@ -77,10 +77,10 @@ impl Runtime {
                 let reading = async {
                     loop {
                         let config = timeout(REQUEST_TIMEOUT, configure()).await;
-                        let config = config.map_err(
-                            |_| "reading them has timed out, and will be retried; the previous \
-                                rules stay in use",
-                        )?;
+                        let config = config.map_err(|_| {
+                            "reading them has timed out, and will be retried; the previous \
+                                rules stay in use"
+                        })?;
                         service.set_config(config.map_err(Into::into)?)?;
                         sleep(REREAD).await;
                     }

@@ -135,10 +135,18 @@ impl Follower {
             sleep(START_POLL).await;
         }
         loop {
-            self.report("credentials", self.fleet.reload_credentials(), "cannot be reloaded, so the last good ones stay");
+            self.report(
+                "credentials",
+                self.fleet.reload_credentials(),
+                "cannot be reloaded, so the last good ones stay",
+            );
             let read = self.read_rules().await;
             if self.rules.is_some() {
-                self.report("rules", read, "cannot be reloaded, so the last good rules stay in use");
+                self.report(
+                    "rules",
+                    read,
+                    "cannot be reloaded, so the last good rules stay in use",
+                );
                 self.read_targets().await?;
                 self.fleet.proxy.set_ready();
             } else {
@@ -239,7 +247,9 @@ impl Follower {
                 problems.extend(gaps.map(|gap| format!("no targets from {gap}")));
                 tenant.targets = found.targets;
             }
-            Err(cause) => problems.push(format!("cannot be refreshed, so the last known targets stay in use: {cause}")),
+            Err(cause) => problems.push(format!(
+                "cannot be refreshed, so the last known targets stay in use: {cause}"
+            )),
         }
         let published = self.publish(&namespace, &tenant.targets);
         problems.extend(published.err().map(|error| causes(&*error)));
