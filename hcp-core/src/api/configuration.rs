@@ -25,7 +25,7 @@ pub struct ClusterConfiguration {
     #[schemars(extend("x-kubernetes-validations" = cel(&[(
         "!has(self.tokenConfig) || !has(self.tokenConfig.accessTokenInactivityTimeout) || \
          duration(self.tokenConfig.accessTokenInactivityTimeout).getSeconds() >= 300",
-        "accessTokenInactivityTimeout is at least 300s",
+        "accessTokenInactivityTimeout must be at least 300s",
     )])))]
     pub oauth: Option<OAuthSpec>,
     /// The fields that this crate does not model, such as `apiServer` and `proxy`.

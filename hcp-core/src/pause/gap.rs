@@ -59,7 +59,7 @@ crate::rules! {
             /// The value of the control plane, in quotes, or `unset`.
             found: String,
         } = "pause-not-copied",
-            "pausedUntil is {found}, but {expected} in the HostedCluster",
+            "pausedUntil is {found} in this object, but {expected} in the HostedCluster",
             "wait; if nothing changes, check that the HyperShift operator runs";
         /// The controller has not reported the condition `ReconciliationActive`.
         NotReported = "pause-not-reported",

@@ -435,7 +435,7 @@ impl fmt::Display for Reason {
                  stop {member} at once"
             ),
             Self::FaultIsOurs { member, kind: Some(kind) } => {
-                write!(f, "{member} cannot be asked: {kind}; {}. The member is left alone", kind.remedy())
+                write!(f, "{member} cannot be asked: {kind}; {}. This program does not change the member meanwhile", kind.remedy())
             }
             Self::FaultIsOurs { member, kind: None } => write!(
                 f,

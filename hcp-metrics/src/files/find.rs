@@ -202,7 +202,11 @@ impl Finder {
                     }
                 }
                 SecretValue::Unreadable(value) => {
-                    self.unread_secret(Severity::Notice, &value, "a value cannot be decoded");
+                    self.unread_secret(
+                        Severity::Notice,
+                        &value,
+                        "one of its values cannot be decoded",
+                    );
                 }
             }
         }

@@ -64,7 +64,7 @@ fn invalid_templates_are_reported() {
     let error = Template::parse("{\n  \"a\": }").unwrap_err();
     assert_eq!(
         error.to_string(),
-        "the dashboard template is not valid JSON at line 2, column 8: expected value; export the dashboard again"
+        "the dashboard template is not valid JSON at line 2, column 8 of the template's own text: expected value; export the dashboard again"
     );
     assert_eq!(Template::parse("[]"), Err(TemplateError::NotAnObject));
     let mut data = BTreeMap::new();

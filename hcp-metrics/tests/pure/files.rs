@@ -63,7 +63,10 @@ fn rules_are_found_where_people_keep_them() {
         assert!(matches!(find(unusable), Err(FileError::Input(_))), "{unusable}");
     }
     let error = find("[]\n---\n[]").unwrap().select(None).unwrap_err();
-    assert_eq!(error.to_string(), "2 lists of rules match; name one of these: rules, rules#2");
+    assert_eq!(
+        error.to_string(),
+        "2 lists of rules match, but exactly one is needed; choose a list by one of these names: rules, rules#2"
+    );
     let alone = RuleFiles::find_sre(&Input::from_text(DROP)).unwrap();
     let report = alone.lint(&[]).unwrap();
     assert!(alone.select(None).is_ok() && report.to_string().contains("no-component"), "{report}");

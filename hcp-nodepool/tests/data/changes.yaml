@@ -106,7 +106,7 @@ cases:
     expect: "rolls 12 nodes of workers: spec.platform.aws.rootVolume.size changed in NodePool workers"
   - name: tags of AWS
     pool: {spec: {platform: {aws: {resourceTags: [{key: team, value: a}]}}}}
-    expect: "may roll 12 nodes of workers: AWS tags, for which operators before mid-2025 replace machines, changed in NodePool workers (the effect is not known)"
+    expect: "may roll 12 nodes of workers: AWS tags, whose change replaces machines if the HyperShift operator is older than mid-2025, changed in NodePool workers (the effect is not known)"
   - name: an annotation that changes the machines
     pool: {metadata: {annotations: {hypershift.openshift.io/ec2-instance-metadata-http-tokens: required}}}
     expect: 'rolls 12 nodes of workers: metadata.annotations["hypershift.openshift.io/ec2-instance-metadata-http-tokens"] changed in NodePool workers'
@@ -133,13 +133,13 @@ cases:
     expect: "leaves 12 nodes of workers as they are: spec.nodeDrainTimeout changed in NodePool workers (applied to existing machines)"
   - name: repairs
     pool: {spec: {management: {autoRepair: true}}}
-    expect: "leaves 12 nodes of workers as they are: spec.management.autoRepair changed in NodePool workers (it applies to nodes that are not ready)"
+    expect: "leaves 12 nodes of workers as they are: spec.management.autoRepair changed in NodePool workers (this setting only decides whether nodes that are not ready get replaced)"
   - name: a surge
     pool: {spec: {management: {replace: {rollingUpdate: {maxSurge: 3}}}}}
-    expect: "leaves 12 nodes of workers as they are: spec.management.replace.rollingUpdate.maxSurge changed in NodePool workers (it applies to nodes that are outdated now or later)"
+    expect: "leaves 12 nodes of workers as they are: spec.management.replace.rollingUpdate.maxSurge changed in NodePool workers (this setting only controls how a running or later rollout updates nodes)"
   - name: the strategy of this crate's controller
     pool: {metadata: {annotations: {hcp-nodepool/strategy: "{soak: 10m}"}}}
-    expect: 'leaves 12 nodes of workers as they are: metadata.annotations["hcp-nodepool/strategy"] changed in NodePool workers (it applies to nodes that are outdated now or later)'
+    expect: 'leaves 12 nodes of workers as they are: metadata.annotations["hcp-nodepool/strategy"] changed in NodePool workers (this setting only controls how a running or later rollout updates nodes)'
 
   # The configuration of the pool.
   - name: a file
@@ -298,15 +298,15 @@ cases:
     expect: "rolls 12 nodes of workers: release changed in NodePool workers"
   - name: a pause of the hosted cluster
     cluster: {spec: {pausedUntil: "true"}}
-    expect: "leaves 12 nodes of workers as they are: spec.pausedUntil changed in HostedCluster prod (changes made during a pause start when it ends)"
+    expect: "leaves 12 nodes of workers as they are: spec.pausedUntil changed in HostedCluster prod (changes made during a pause roll out when the pause ends)"
   - name: the end of a pause
     both_clusters: {spec: {pausedUntil: "true"}}
     cluster: {spec: {pausedUntil: null}}
-    expect: "may roll 12 nodes of workers: changes that were made during the pause begin in NodePool workers"
+    expect: "may roll 12 nodes of workers: spec.pausedUntil changed, so the pause may end, and any changes made during the pause then roll out in NodePool workers"
   - name: a new release of the control plane, which nodes reach through a proxy
     both_clusters: {spec: {configuration: {proxy: {httpsProxy: "http://proxy:3128", noProxy: .example.com}}}}
     cluster: {spec: {release: {image: "quay.io/openshift-release-dev/ocp-release:4.17.1-x86_64"}}}
-    expect: "rolls 12 nodes of workers: image of the nodes' proxy to the API server changed in HostedCluster prod"
+    expect: "rolls 12 nodes of workers: image of the static pod that proxies each node's traffic to the API server changed in HostedCluster prod"
     path: spec.release.image
   - name: the same, if nodes go around the proxy
     both_clusters: {spec: {configuration: {proxy: {httpsProxy: "http://proxy:3128", noProxy: "kubernetes,.example.com"}}}}

@@ -131,7 +131,7 @@ fn a_config_map_counts_if_a_pool_names_it_or_if_it_has_a_known_kind() {
         assert!(found.len() == 1 && found[0].contains(cause), "{found:#?}");
     }
     let found = findings(&config_map("config", &manifest("Tuned", ""))).unwrap();
-    assert!(found[0].contains("refer to it in spec.tuningConfig"), "{found:#?}");
+    assert!(found[0].contains("the NodePool lists in spec.tuningConfig"), "{found:#?}");
     let without_bar = "{kind: ConfigMap, data: {config: {kind: MachineConfig}}}";
     assert!(findings(without_bar).unwrap()[0].contains("below \"config: |\""));
 }

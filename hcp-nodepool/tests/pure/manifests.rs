@@ -52,11 +52,11 @@ fn an_error_names_the_config_map_the_document_and_the_line() {
         ),
         (
             &format!("{good}--- b\n"),
-            "document 1, line 4: text follows the separator; put it on a line of its own",
+            "document 1, line 4: text follows the YAML document separator --- on the same line; move the text to the next line",
         ),
         (
             &format!("# mine\n---\n{good}"),
-            "document 1, line 1: HyperShift refuses a document without content; remove its separator",
+            "document 1, line 1: HyperShift refuses a YAML document that is empty or has only comments; remove the --- line that makes it a separate document",
         ),
         (&format!("{good}---\na: 1\nb: 2\n c: 3\n"), "document 2, line 7: "),
         (
@@ -65,7 +65,7 @@ fn an_error_names_the_config_map_the_document_and_the_line() {
         ),
         (
             &tuned("a", "a", "", ""),
-            "document 1, line 1: HyperShift accepts no \"Tuned\" here; refer to it in spec.tuningConfig",
+            "document 1, line 1: HyperShift accepts no \"Tuned\" in this key; put the manifest in a ConfigMap that the NodePool lists in spec.tuningConfig",
         ),
     ];
     for (text, expected) in cases {
@@ -85,7 +85,7 @@ fn a_missing_config_map_and_a_missing_key_are_named() {
     let state = manifests(std::slice::from_ref(&workers));
     assert_eq!(
         preview(&state, &state).unwrap_err().to_string(),
-        "NodePool workers: spec.config[0] refers to ConfigMap clusters/mine, which is missing; add it"
+        "NodePool workers: spec.config[0] refers to ConfigMap clusters/mine, which is missing from the input; add it"
     );
     let state = manifests(&[workers, map("mine", "tuning", "")]);
     assert_eq!(
@@ -134,7 +134,7 @@ fn tuning_that_will_not_work_is_found_before_it_is_applied() {
         (
             "{priority: 50, profile: a}",
             "openshift-node",
-            "warning profile-hidden: spec.tuningConfig[0]: no node gets profile a (priority 50), because openshift-node (priority 40) comes first; give a a lower priority number than openshift-node, or remove it",
+            "warning profile-hidden: spec.tuningConfig[0]: no node gets profile a (priority 50), because openshift-node (priority 40) comes first; give a a lower priority number than openshift-node, or remove the `recommend` entry of a",
         ),
         (
             "{priority: 20, profile: b}",
@@ -149,7 +149,7 @@ fn tuning_that_will_not_work_is_found_before_it_is_applied() {
         (
             "{priority: 20, profile: a, match: [{label: tier}]}",
             "openshift-node",
-            "warning profile-arguments-ignored: spec.tuningConfig[0]: HyperShift ignores the kernel arguments of profile a, because labels select it; remove `match` from the profile's `recommend` entry, and give these nodes a pool of their own",
+            "warning profile-arguments-ignored: spec.tuningConfig[0]: HyperShift ignores the kernel arguments of profile a, because the profile is assigned by labels and not to the whole pool; put the nodes that need the profile in a pool of their own, and remove `match` from the profile's `recommend` entry",
         ),
     ];
     for (recommend, profile, finding) in cases {
@@ -262,7 +262,7 @@ fn a_removed_pool_loses_its_nodes_and_a_cluster_must_be_in_both_states() {
     });
     assert_eq!(
         preview(&before, &manifests(&[workers, cluster])).unwrap_err().to_string(),
-        "HostedCluster clusters/prod is only in the old or only in the new objects; add the object to both inputs"
+        "HostedCluster clusters/prod is in only one of the two inputs, so its old and new state cannot be compared; add the object to both inputs"
     );
 }
 
@@ -378,7 +378,7 @@ fn a_new_ssh_key_rolls_and_machines_cannot_be_left_alone() {
         preview(&without, &today)
             .unwrap_err()
             .to_string()
-            .starts_with("Secret ssh is only in the old")
+            .starts_with("Secret ssh is in only one of the two inputs")
     );
     let own = state("YQ==", json!({ "hcp-nodepool/replicas": "2" }));
     assert!(

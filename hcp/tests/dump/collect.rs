@@ -214,7 +214,7 @@ async fn missing_parts_are_named() {
         gaps(&report)[1..],
         [
             "hostedclusters/prdo: not found; check the name",
-            "namespaces/clusters-prdo: cannot be read; check its name"
+            "namespaces/clusters-prdo: cannot be read; check its name, and that you may get this namespace"
         ]
     );
 

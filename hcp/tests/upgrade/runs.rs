@@ -210,7 +210,7 @@ async fn the_doctor_names_what_cannot_be_seen(env: &KubeEnv) {
         "clusters/a         FAILED: etcd",
         "may write Events   yes\n",
         "is administrator   yes\n",
-        "store              can be listed; writing was not tried\n",
+        "store              listing works; write access was not tested\n",
     ] {
         assert!(text.contains(line), "{line}\n{text}");
     }

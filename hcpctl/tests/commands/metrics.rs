@@ -89,7 +89,10 @@ fn every_line_of_a_query_log_is_accounted_for() {
     for (log, words) in [
         (format!("{entry}\n\n{entry}\n"), "queries: 1; affected: 1; not understood: 0"),
         (format!("[pod/a] {entry}"), "logged query `etcd_server_has_leader == 0` (log, line 1)"),
-        (format!("{entry}\nlevel=info\n{{\"msg\":\"a\"}}"), "not queries, first: log, line 2\n"),
+        (
+            format!("{entry}\nlevel=info\n{{\"msg\":\"a\"}}"),
+            "not queries; only those lines were skipped, and the first is: log, line 2\n",
+        ),
         (format!("{entry}\n{}", &entry[..8]), "(log, line 2): the line is not complete JSON"),
         (format!("{}\n{entry}", &entry[5..]), "(log, line 1): the line is not complete JSON"),
     ] {

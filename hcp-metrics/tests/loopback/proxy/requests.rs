@@ -75,11 +75,11 @@ fn a_configuration_that_cannot_be_served_names_the_place_and_the_remedy() {
         ),
         (
             serve("c", vec![one(), one()]),
-            "targets one:80 and one:80 of component `c` have the same name; use different ones",
+            "targets one:80 and one:80 of component `c` have the same name, so they cannot be told apart; change the name of one target",
         ),
         (
             serve("c", vec![one(), one().with_name("two")]),
-            "targets one:80 and two of component `c` have the same labels; use different ones",
+            "targets one:80 and two of component `c` have the same labels, so they cannot be told apart; change the labels of one target",
         ),
         (
             serve("c", vec![one().with_label("__name__", "x")]),

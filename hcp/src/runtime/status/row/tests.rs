@@ -14,7 +14,8 @@ use crate::runtime::{FleetStatus, StoreConfig};
 const SAMPLE: &str = include_str!("../../../../../examples/data/preflight.yaml");
 
 /// The placeholder for the flags of an unknown store.
-const STORE_FLAGS: &str = "<the flags of the store, with --recipients-file if it is encrypted>";
+const STORE_FLAGS: &str =
+    "<--store and the other flags of your backup store, with --recipients-file if it is encrypted>";
 
 impl Row {
     fn command(&self, reason: Reason) -> Option<String> {
@@ -247,7 +248,10 @@ fn a_daily_backup_is_missed_on_the_same_day() {
     let incomplete = "backup: its Secrets cannot be read without the encryption key key-1; take whole backups (etcd plus the cluster's objects and keys), or save the key yourself and name it in store.saved_keys";
     assert_eq!(waiting.attention(), [incomplete]);
     assert_eq!(waiting.finish().problems[0].reason, Reason::BackupIncomplete);
-    let late = ["backup: the newest backup is 26 h ago, and the next was due 2 h ago", incomplete];
+    let late = [
+        "backup: newest backup: 26 h ago; the latest scheduled backup was due 2 h ago",
+        incomplete,
+    ];
     let missed = row("2026-03-02T05:01:00Z");
     assert_eq!(missed.attention(), late);
     assert_eq!(missed.problems[0].since, "2026-03-02T03:00:00Z".parse().ok());
@@ -442,7 +446,7 @@ fn no_advice_puts_a_plain_snapshot_into_an_encrypted_store() {
         (
             KnownStore::OfWriter(config(inline)),
             "--store s3://etcd --endpoint <URL> \
-             --recipients-file <FILE with the public keys of the store>",
+             --recipients-file <FILE with the public age keys that encrypt the backups>",
         ),
     ] {
         let mut row = row(SAMPLE);
