@@ -70,6 +70,7 @@ async fn status_names_a_run_without_a_pause(site: &Site<'_>) {
     {
         assert!(status.contains(words), "{status}");
     }
+    assert!(!status.contains("hcpctl unpause"), "there is no pause to end: {status}");
     let fleet = site.run("status -n runs -o json", 1);
     assert!(fleet.contains("a restore is unfinished"), "{fleet}");
 }

@@ -448,10 +448,9 @@ impl Row {
 
     fn advise(&self, problem: &Problem) -> ProblemStatus {
         // During a runbook, no command is suggested: it could disturb the run, whose arguments are unknown.
-        let mut status = problem.status(
-            headline::of(problem),
-            (!self.is_in_runbook).then(|| self.next_action(problem)),
-        );
+        let is_in_run = self.is_in_runbook || problem.kind == ProblemKind::UnfinishedRun;
+        let mut status =
+            problem.status(headline::of(problem), (!is_in_run).then(|| self.next_action(problem)));
         if problem.with_effects().any(|problem| problem.reason == Reason::Paused) {
             status.pause_owner.clone_from(&self.pause_owner);
         }
