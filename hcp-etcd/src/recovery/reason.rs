@@ -422,9 +422,9 @@ impl fmt::Display for Reason {
             ),
             Self::UndeclaredMember { member, id: Some(id) } => write!(
                 f,
-                "member {member} is in etcd's member list, but is not in the topology (the members \
-                 that this program was given): if it belongs to the cluster, add it to the members \
-                 that you give this program. Only if it is a leftover that no longer runs, run \
+                "member {member} is in etcd's member list, but is not in the topology (the pods of \
+                 the StatefulSet, or the hosts that you have listed): if it belongs to the cluster, \
+                 scale the StatefulSet back up, or list its host too. Only if it is a leftover that no longer runs, run \
                  `etcdctl member remove {id}`. That command needs a quorum; if there is no quorum, \
                  start {member} or the failed members, or restore all members from one snapshot"
             ),

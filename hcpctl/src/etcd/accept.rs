@@ -78,7 +78,11 @@ impl Accept {
             )));
         }
         let accepted = Box::pin(executor.accept_cluster()).await?;
-        let message = format!("cluster {accepted} is accepted, with the data of {}", list(&kept));
+        let message = format!(
+            "etcd cluster {accepted} is accepted as this cluster's etcd; the data of {} \
+            count as correct, and a repair replaces any other member",
+            list(&kept)
+        );
         subject.events(&management).write(Reason::EtcdAccepted, message).await;
         output
             .either(format!("cluster {accepted} is accepted"), &json!({ "accepted": accepted }))?;

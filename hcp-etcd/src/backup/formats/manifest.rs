@@ -377,7 +377,7 @@ impl fmt::Display for Backup {
             write!(f, " ({} {})", megabytes(encoded.size), encoded.encoding)?;
         }
         if self.has_attachment() {
-            f.write_str(", with an encrypted attachment")?;
+            f.write_str(", with an encrypted attachment (such as the Kubernetes objects)")?;
         }
         // A fold may never have been stored, and has a line about its own proof.
         if self.folded.is_none() && !self.is_local_file() {

@@ -133,7 +133,8 @@ impl fmt::Display for Branches {
         if let Some(state) = &self.before_loss {
             writeln!(
                 f,
-                "between the mass deletion and the later data loss, the newest stored data is {state}"
+                "many keys were deleted at once, and etcd has lost data again later; the newest data from \
+                 between these two events, without the deleted keys, is {state}"
             )?;
         }
         match &self.latest {
