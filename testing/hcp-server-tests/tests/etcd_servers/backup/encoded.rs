@@ -110,7 +110,8 @@ async fn each_encoding_gives_the_snapshot_back_and_notices_damage() {
         let (mut smaller, mut copy) = (backup.clone(), Vec::new());
         smaller.size = 1000;
         let error = store.copy_to(&smaller, &mut copy).await.unwrap_err().to_string();
-        let words = if backup.is_plain() { "more than its" } else { "exceed the expected" };
+        let words =
+            if backup.is_plain() { "more than its original" } else { "exceed the expected" };
         assert!(error.contains(&format!("{words} 1000 bytes")) && copy.len() <= 1000, "{error}");
 
         let file = directory.path().join(PROD).join(&backup.file);

@@ -139,7 +139,7 @@ fn tls_files_are_checked_when_given() {
         (ca, key, cert, ["client certificate", "private key and no certificate", "swap"]),
         (ca, cert, cert, ["client key", "certificate and no private key", "swap"]),
         (ca, cert, &*broken, ["client key", "broken.key", "unencrypted"]),
-        (ca, cert, &*other.key, ["other.key", "does not belong to", "it was issued for"]),
+        (ca, cert, &*other.key, ["other.key", "does not belong to", "that certificate was issued"]),
     ] {
         let error = Tls::from_files(ca, cert, key).unwrap_err();
         let words = format!("{error} {error:?}");
