@@ -318,10 +318,10 @@ async fn a_restore_is_undone_and_the_members_have_their_old_data() {
         change_record(&world.env, |record| record["work"]["since"] = "2026-01-01T00:00:00Z".into())
             .await;
         let refused = world.plan(&client).await.unwrap().run(|_| ()).await.unwrap_err();
-        assert!(refused.to_string().contains("backed up since; undo"), "{refused}");
+        assert!(refused.to_string().contains("could discard newer data; undo"), "{refused}");
         change_record(&world.env, |record| record["work"]["attempts"] = 1.into()).await;
         let refused = world.plan(&client).await.unwrap().run(|_| ()).await.unwrap_err();
-        assert!(refused.to_string().contains("backed up since; unpause"), "{refused}");
+        assert!(refused.to_string().contains("could discard newer data; unpause"), "{refused}");
         let by_hand = Patch::Merge(json!({ "spec": { "pausedUntil": "false" } }));
         let (clusters, ours) = (world.operator.api("HostedCluster"), PatchParams::default());
         clusters.patch("prod", &ours, &by_hand).await.unwrap();
