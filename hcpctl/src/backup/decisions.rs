@@ -47,7 +47,7 @@ impl Prune {
             Ok(recorded) if recorded.spans.is_empty() => {}
             Ok(_) => note(format!(
                 "note: this command does not delete the changes that continuous backup has \
-                 recorded; only the process that records them, such as `hcpctl backup record`, \
+                 recorded; only the process that records them, such as `backup record`, \
                  deletes old changes while it runs; if you have stopped recording and no longer \
                  need the changes, delete {cluster}/changes/ in the store"
             )),
@@ -93,8 +93,7 @@ impl Accept {
                 .to_owned(),
         };
         let plan = format!(
-            "Accept the present data and members of {cluster} as correct. If `hcpctl etcd \
-             protect` is running for this etcd, it follows this decision too.\n{effect}"
+            "Accept the present data and members of {cluster} as correct. If `etcd protect` is running for this etcd, it follows this decision too.\n{effect}"
         );
         let json = json!({ "cluster": cluster, "loss": loss });
         if self.consent.agree(plan, &json, output).await? {

@@ -64,7 +64,7 @@ impl Folders {
         if self.bytes > ALL_BYTES {
             return Err(io::Error::other(
                 "its objects exceed the limit of 1 GiB; give a dump of a \
-                single cluster, such as one from `hcpctl dump`",
+                single cluster, such as one from the command `dump`",
             ));
         }
         Ok(())

@@ -87,8 +87,7 @@ impl Acceptances {
             let Some(found) = Acceptance::parse(text) else {
                 let text = format!(
                     "the annotation {key} has no effect; its value must be JSON with the fields \
-                     format (the number 1), until (a timestamp) and why (a reason); `hcpctl \
-                     accept` writes a valid one"
+                     format (the number 1), until (a timestamp) and why (a reason); the command `accept` writes a valid one"
                 );
                 notices.push(StatusNotice::new("acceptance", &text));
                 return None;

@@ -37,8 +37,7 @@ pub(crate) fn of_backups(
     let loss = newest.and_then(Backup::open_loss).map(|loss| {
         data_loss(
             format!(
-                "{loss}; restore the data from before the loss, or accept the loss with \
-            `hcpctl backup accept`"
+                "{loss}; restore the data from before the loss, or accept the loss with the command `backup accept`"
             ),
             Reason::BackupIncomplete,
         )

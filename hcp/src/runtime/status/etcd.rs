@@ -116,7 +116,7 @@ pub(crate) fn etcd_advice(
     const WAIT: &str = "a restore or a move has not finished; do not repair etcd; if its command \
         is no longer running, run that command again";
     const NO_QUORUM: &str = "waiting helps only if the members can come back with their data; if \
-        most members have damaged or empty data, save what is left with `hcpctl backup salvage`, \
+        most members have damaged or empty data, save what is left with the command `backup salvage`, \
         and then restore the cluster";
     match rival {
         _ if is_in_runbook => WAIT.to_owned(),

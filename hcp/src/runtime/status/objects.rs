@@ -480,7 +480,7 @@ fn held_machines(cluster: &HostedCluster) -> Option<Problem> {
     let nodes = cluster.annotations().get(HELD_NODES_ANNOTATION)?.replace('\n', " ");
     let text = format!(
         "a restore has left the Machines of these Nodes paused: {nodes}\nrestart their kubelets; \
-         when the Nodes are ready, unpause the Machines with `hcpctl remedy release-machines`"
+         when the Nodes are ready, unpause the Machines with the command `remedy release-machines`"
     );
     let object = ObjectName::new("HostedCluster", &cluster.namespace()?, &cluster.name_any());
     let found = Problem::finding(Scope::Whole, text)
