@@ -23,7 +23,8 @@ async fn backups(hosts: &Hosts) -> Vec<Backup> {
     BackupStore::directory(hosts.path("store")).unwrap().list("main").await.unwrap()
 }
 
-/// Makes a change, and waits for a backup from after its start.
+/// Makes a change, and waits for a backup from after its start. No backup may be running, because
+/// that backup could get the change, and keep its earlier time.
 async fn backed_up<T>(hosts: &Hosts, what: &str, change: impl Future<Output = T>) -> T {
     let before = SystemClock.now();
     let result = change.await;
@@ -88,7 +89,9 @@ async fn backups_go_on_after_an_accepted_removal_of_two_members() {
     let is_alone = async || {
         let list = etcd.clone().member_list().await.ok()?;
         let Some(other) = list.members().iter().find(|member| member.name() != "m0") else {
-            return Some(());
+            // etcd drops the writes that it sends to a removed leader.
+            let leader = etcd.clone().status().await.ok()?.leader();
+            return (leader == list.members()[0].id()).then_some(());
         };
         // etcd refuses this during the first seconds of a connection.
         let _ = etcd.clone().member_remove(other.id()).await;
@@ -97,9 +100,16 @@ async fn backups_go_on_after_an_accepted_removal_of_two_members() {
     Box::pin(eventually("the removals", PATIENCE, is_alone)).await.unwrap();
     hosts.run("backup accept main --yes", 0);
     protect.has_no_problem().await;
+    let backed_up_members = || {
+        hosts.run("backup export main newest.db", 0);
+        let members = hcp::etcd::snapshot::inspect(&hosts.path("newest.db")).unwrap().members;
+        fs::remove_file(hosts.path("newest.db")).unwrap();
+        members.len()
+    };
+    let has_one_member = async || (backed_up_members() == 1).then_some(());
+    eventually("a backup with one member", PATIENCE, has_one_member).await.unwrap();
     backed_up(&hosts, "a role", etcd.role_add("reader")).await.unwrap();
-    hosts.run("backup export main newest.db", 0);
-    assert_eq!(hcp::etcd::snapshot::inspect(&hosts.path("newest.db")).unwrap().members.len(), 1);
+    assert_eq!(backed_up_members(), 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]
