@@ -455,12 +455,20 @@ pub(super) async fn answer<T>(
     })
 }
 
-fn remedy(error: &kube::Error) -> &'static str {
-    match error {
-        kube::Error::Api(status) if status.code == 404 => {
-            "check the names that you gave, and that the cluster is completely installed"
+/// Returns the advice for a request that the Kubernetes API has refused, or has not answered.
+pub(super) fn remedy(error: &kube::Error) -> &'static str {
+    let kube::Error::Api(status) = error else {
+        return "check your kubeconfig and the connection to the Kubernetes API server";
+    };
+    match status.code {
+        401 => "log in to the Kubernetes cluster again",
+        403 => "check your RBAC permissions, and the namespace's quotas and admission policies",
+        404 => "check the names that you gave, and that the cluster is completely installed",
+        409 => "another client has changed or created the object meanwhile, so try again",
+        _ if is_transient_request(error) => {
+            "try again, and if the error stays, check the Kubernetes API server and its webhooks"
         }
-        _ => "check the connection and the permissions",
+        _ => "check the admission webhooks and policies of the Kubernetes cluster",
     }
 }
 
@@ -477,6 +485,23 @@ impl std::fmt::Debug for HostedEtcd {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_remedy_fits_the_answer() {
+        for (code, words) in [
+            (401, "log in"),
+            (403, "RBAC"),
+            (404, "names"),
+            (409, "try again"),
+            (422, "admission"),
+            (503, "try again"),
+        ] {
+            let status = serde_json::from_value(serde_json::json!({ "code": code })).unwrap();
+            let source = kube::Error::Api(status).into();
+            let message = KubeError::Api { what: "create a pod".to_owned(), source }.to_string();
+            assert!(message.contains(words), "{code}: {message}");
+        }
+    }
 
     #[tokio::test(start_paused = true)]
     async fn an_api_that_never_answers_is_an_error() {

@@ -138,7 +138,8 @@ fn failed(name: &str, error: &kube::Error) -> LogbookError {
             LogbookError::Failed(format!("Lease {name}: {}{remedy}", one_line(&status.message)))
         }
         _ => LogbookError::Failed(format!(
-            "Lease {name}: {error}; check the connection and the permissions"
+            "Lease {name}: {error}; {}",
+            super::discovery::remedy(error)
         )),
     }
 }

@@ -471,8 +471,7 @@ fn unreadable(action: ControlAction, member: &MemberName) -> impl Fn(KubeError) 
 }
 
 fn failure(action: ControlAction, member: &MemberName, error: &kube::Error) -> ControlError {
-    let problem =
-        format!("the Kubernetes API says: {error}; check the connection and the permissions");
+    let problem = format!("the Kubernetes API says: {error}; {}", super::discovery::remedy(error));
     if super::discovery::is_forbidden(error) {
         return ControlError::forbidden(action, member.clone(), problem);
     }

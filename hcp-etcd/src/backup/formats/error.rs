@@ -19,6 +19,9 @@ use super::refusal::RestoreRefusal;
 // `BackupError::Store` cannot get another field, so the end of its reason has the kind of failure.
 pub(in crate::backup) const DENIED: &str = " (access denied)";
 pub(in crate::backup) const LASTING: &str = " (a retry cannot help)";
+/// The reason why a listed segment cannot be read.
+pub(in crate::backup) const MERGED: &str =
+    "the file is gone, probably because the continuous backup has merged it with other files";
 /// The beginning of the problem of a store that cannot encrypt an attachment.
 pub(in crate::backup) const NO_RECIPIENTS: &str = "attachments are stored only encrypted";
 /// The beginning of the problem of a store that would refuse its own backup.
@@ -35,9 +38,7 @@ pub enum BackupError {
     #[error("the backup or restore operation cannot proceed: {0}")]
     Config(String),
     /// The store refused a request, or did not answer.
-    #[error(
-        "cannot {action} {object}: {reason}; check that the backup store can be reached and has space, and that you have permission"
-    )]
+    #[error("cannot {action} {object}: {reason}; {}", store_remedy(action, reason))]
     Store {
         /// The request, as a verb.
         action: &'static str,
@@ -246,6 +247,21 @@ pub enum BackupError {
 impl From<RestoreRefusal> for BackupError {
     fn from(refusal: RestoreRefusal) -> Self {
         Self::Refused(Box::new(refusal))
+    }
+}
+
+fn store_remedy(action: &str, reason: &str) -> &'static str {
+    if reason == MERGED {
+        "try again"
+    } else if reason.ends_with(DENIED) {
+        "check that your credentials for the backup store are valid, and have permission for this \
+         request"
+    } else if reason.ends_with(LASTING) {
+        "check the backup store's address, bucket, region, credentials and CA certificate"
+    } else if action == "write" {
+        "check that the backup store can be reached, and has free space"
+    } else {
+        "check that the backup store is running and can be reached"
     }
 }
 

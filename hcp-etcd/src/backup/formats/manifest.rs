@@ -422,6 +422,9 @@ impl fmt::Display for Backup {
         self.unsaved_keys.iter().try_for_each(|key| {
             write!(f, " {} ({})", key.name.escape_debug(), key.provider.escape_debug())
         })?;
-        f.write_str("; save the key outside the backup store, then give its name in the saved-key option, so that later backups count as complete")
+        f.write_str(
+            "; copy the key to a safe place outside the backup store, then tell the program that \
+             takes the backups that this key is saved, so that later backups count as complete",
+        )
     }
 }

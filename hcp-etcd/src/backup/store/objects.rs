@@ -328,6 +328,21 @@ mod tests {
     }
 
     #[test]
+    fn the_remedy_fits_the_cause() {
+        for (action, answer, remedy) in [
+            ("list", "Connection refused", "is running and can be reached"),
+            ("write", "status code: 507 Insufficient Storage", "and has free space"),
+            ("write", "status code: 403 <Code>QuotaExceeded</Code>", "and has free space"),
+            ("write", "status code: 403 Forbidden", "have permission for this request"),
+            ("list", "invalid peer certificate: UnknownIssuer", "credentials and CA certificate"),
+        ] {
+            let error = Error::Generic { store: "S3", source: answer.into() };
+            let message = failed(action, &Path::from("prod"), &error).to_string();
+            assert!(message.ends_with(remedy), "{message}");
+        }
+    }
+
+    #[test]
     fn an_answer_is_shown_without_what_it_repeats_of_the_request() {
         let answer = "Error performing GET https://s3/backups in 2ms - Server returned non-2xx status code: 403 \
             Forbidden: <?xml version=\"1.0\"?><Error><Code>SignatureDoesNotMatch</Code><Message>The signature does not \

@@ -13,6 +13,7 @@ use super::objects::entry_of;
 use super::{BackupStore, READERS};
 use crate::backup::formats::batch::Batch;
 use crate::backup::formats::chain::{Chain, ChainId, SegmentFile, chains_of};
+use crate::backup::formats::error::MERGED;
 use crate::backup::formats::last_proof::LastProof;
 use crate::backup::formats::step::{self, ClockStep};
 use crate::backup::history::catalog::BackupCatalog;
@@ -323,8 +324,7 @@ impl BackupStore {
             self.ask("read", path, opening).await?.ok_or_else(|| BackupError::Store {
                 action: "read",
                 object: path.to_string(),
-                reason: "the file is gone, probably because the continuous backup has merged it with other files; try again"
-                    .to_owned(),
+                reason: MERGED.to_owned(),
             })?;
         let mut bytes = Vec::new();
         while (bytes.len() as u64) < LARGEST

@@ -141,9 +141,9 @@ impl Seen {
         problems.extend(self.newest.iter().flat_map(|newest| &newest.unsaved_keys).map(|key| {
             Reason::BackupIncomplete.with(format_args!(
                 "some values cannot be read without the \
-                encryption key {}, which Kubernetes uses for encryption at rest; save the key \
-                outside the backup store, then give its name in the saved-key option, so that \
-                later backups count as complete",
+                encryption key {}, which Kubernetes uses for encryption at rest; copy the key \
+                to a safe place outside the backup store, then add its name to this program's \
+                saved keys (see its help), so that later backups count as complete",
                 key.name.escape_debug()
             ))
         }));
