@@ -132,6 +132,10 @@ pub enum NextAction {
     TryAddress,
     /// Release the Machines that a restore holds, as far as their Nodes are ready.
     ReleaseMachines,
+    /// Give an update graph that has the releases of an upgrade.
+    GiveGraph,
+    /// Accept the rule that a finding's remedy names, which turns the refusal into a warning.
+    AcceptRule,
 }
 
 impl fmt::Display for NextAction {
@@ -169,6 +173,8 @@ impl fmt::Display for NextAction {
             Self::RaiseImportLimit => "`ImportOptions::size_limit`",
             Self::AcceptRisk => "`UpgradePolicy::accepted_risks`",
             Self::NameRelease => "`UpgradePolicy::via`",
+            Self::GiveGraph => "`UpgradePolicy::graphs`",
+            Self::AcceptRule => "`UpgradePolicy::accepted`",
             Self::ShowSecrets => "`Objects::show_secrets`",
             Self::NamePrefix => "`Objects::with_prefix`",
             Self::GiveEncryptionKey => "`Objects::with_keys`",

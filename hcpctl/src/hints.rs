@@ -352,6 +352,11 @@ fn hint(action: NextAction) -> Option<String> {
         NextAction::CorrectImportTime => "to correct the time of the import, use --time",
         NextAction::RaiseImportLimit => "to raise the limit, add --size-limit BYTES",
         NextAction::AcceptRisk => "to accept a risk, add --accept-risk NAME",
+        NextAction::AcceptRule => "to accept a rule, add --accept RULE",
+        NextAction::GiveGraph => {
+            "to use another update graph, add --graph with a URL, a FILE or ARCHITECTURE=FILE; \
+             to ask the update service for another channel, add --channel NAME"
+        }
         NextAction::NameRelease => "to name an intermediate release, add --via VERSION=IMAGE",
         NextAction::NamePrefix => {
             "to name the API server's key prefix in etcd, add --etcd-prefix /PREFIX; \

@@ -90,6 +90,27 @@ fn upgrades_are_planned_from_files() {
 }
 
 #[test]
+fn an_upgrade_check_names_the_flags_for_a_graph_and_for_an_accepted_rule() {
+    const GRAPH: &str = "--graph examples/data/update-graph.json";
+    let root = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let objects = std::fs::read_to_string(root.join("examples/data/preflight.yaml")).unwrap();
+    let without_pools: Vec<_> =
+        objects.split("---\n").filter(|object| !object.contains("kind: NodePool")).collect();
+    let file = tempfile::NamedTempFile::with_suffix(".yaml").unwrap();
+    std::fs::write(&file, without_pools.join("---\n")).unwrap();
+    let check = |flags: &str, code| {
+        let mut command = hcpctl(&format!("upgrade check clusters/prod {flags} -f"));
+        ends(command.arg(file.path()), code).0
+    };
+
+    let refused = check("--to 4.17.14=example.com/release:4.17.14", 1);
+    assert!(refused.contains("add --graph") && refused.contains("add --accept RULE"), "{refused}");
+    let followed = "--to 4.17.14=example.com/release:4.17.14 --accept no-node-pools";
+    let allowed = check(&format!("{followed} {GRAPH}"), 0);
+    assert!(!allowed.contains("hint:"), "{allowed}");
+}
+
+#[test]
 fn exit_codes_tell_refusals_from_failures_and_from_wrong_usage() {
     for (line, code, words) in [
         ("version", 0, concat!("hcpctl ", env!("CARGO_PKG_VERSION"), " (")),

@@ -55,6 +55,20 @@ impl NextAction {
             UpgradeRule::RiskApplies { .. } | UpgradeRule::RiskNotEvaluated { .. } => {
                 (finding.severity == Severity::Refusal).then_some(Self::AcceptRisk)
             }
+            UpgradeRule::ReleaseUnchecked { .. }
+            | UpgradeRule::NoGraph { .. }
+            | UpgradeRule::NotInGraph { .. }
+            | UpgradeRule::NoPath { .. } => Some(Self::GiveGraph),
+            // Only these remedies offer to accept the rule. Other refusals should be fixed.
+            UpgradeRule::NoNodePools
+            | UpgradeRule::NotInstalled
+            | UpgradeRule::ServersAtRisk { .. }
+            | UpgradeRule::ReconciliationFails { .. }
+            | UpgradeRule::MayHaveBegun { .. }
+            | UpgradeRule::PoolFailed { .. }
+            | UpgradeRule::ImagesPinned { .. } => {
+                (finding.severity == Severity::Refusal).then_some(Self::AcceptRule)
+            }
             _ => None,
         }))
     }
