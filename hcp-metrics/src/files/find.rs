@@ -196,7 +196,8 @@ impl Finder {
                             }
                             // The error of the parser could repeat a password.
                             _ => {
-                                self.unread_secret(Severity::Warning, secret, "a text is not YAML");
+                                let cause = "one of its values is not a valid YAML list or map";
+                                self.unread_secret(Severity::Warning, secret, cause);
                             }
                         }
                     }

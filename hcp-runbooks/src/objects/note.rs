@@ -77,9 +77,9 @@ impl fmt::Display for Note {
                     from the output; use a newer hcp"
                 )
             }
-            Self::SecretsHidden => {
-                f.write_str("secret values are hidden, so this cannot be applied")
-            }
+            Self::SecretsHidden => f.write_str(
+                "secret values are hidden, so the printed object cannot be applied to a cluster",
+            ),
             Self::Removed { path, reason } => write!(f, "removed {path}: {reason}"),
             Self::NeedsVolume { volume } => write!(
                 f,

@@ -66,8 +66,10 @@ impl Protector {
                 {
                     allowance.spend(self.period * PERIODS, Instant::now());
                     if let Err(error) = Box::pin(self.back_up(client)).await {
-                        warn!(cluster = self.cluster, %error, "a backup has failed, so it could not be checked \
-                            whether etcd's lost data have come back");
+                        warn!(cluster = self.cluster, %error, "etcd had gone back to an older \
+                            revision, and has reached its earlier revision again; the backup that \
+                            shows whether these are the original data has failed, and will be \
+                            retried; until then, the data loss is still reported");
                     }
                 }
                 _ => {}
