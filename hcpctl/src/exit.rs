@@ -94,7 +94,7 @@ pub(crate) fn report(error: &Error, selected: Option<&str>) -> Exit {
     );
     let stopped = error.downcast_ref::<Stopped>();
     if let Some(Stopped { unfinished: Some(state), error, .. }) = stopped {
-        text = format!("{text}\nwarning: {state}. {}", hint_after(error));
+        text = format!("{text}\nwarning: {state}. {}", hint_after(error, &actions));
     }
     match selected {
         Some(cluster) => {

@@ -33,7 +33,12 @@ pub(crate) fn resume_hint() -> &'static str {
 }
 
 /// Ends the message of an error that leaves a restore, move or recovery unfinished.
-pub(crate) fn hint_after(error: &RunbookError) -> &'static str {
+pub(crate) fn hint_after(error: &RunbookError, actions: &[NextAction]) -> &'static str {
+    // The unfinished run has its backup already, and would refuse any other one.
+    if actions.contains(&NextAction::NameBackup) {
+        return "To resume with the backup that was chosen at the start, repeat the original \
+            command. If you have just done so, do what the error above says";
+    }
     // The same command gets the same refusal, and only the remedy knows which way is still open.
     if matches!(error, RunbookError::Refused(_)) {
         return "Do what the error above says. Then repeat this command, unless that error names \
@@ -390,7 +395,7 @@ fn hint(action: NextAction) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::{RunbookError, hint_after, resume_hint_for};
+    use super::{NextAction, RunbookError, hint_after, resume_hint_for};
 
     #[test]
     fn the_hint_to_resume_offers_only_what_the_command_allows() {
@@ -405,8 +410,14 @@ mod tests {
     #[test]
     fn a_refusal_is_not_followed_by_other_advice() {
         let refusal = RunbookError::Refused("finish the undo".to_owned());
-        assert!(hint_after(&refusal).starts_with("Do what the error above says"));
+        assert!(hint_after(&refusal, &[]).starts_with("Do what the error above says"));
         let stuck = RunbookError::Stuck { step: "start etcd", missing: String::new() };
-        assert!(hint_after(&stuck).starts_with("To resume"));
+        assert!(hint_after(&stuck, &[]).starts_with("To resume"));
+    }
+
+    #[test]
+    fn a_wrong_backup_does_not_hide_the_way_to_resume() {
+        let refusal = RunbookError::Refused("the store has no such backup".to_owned());
+        assert!(hint_after(&refusal, &[NextAction::NameBackup]).starts_with("To resume"));
     }
 }
