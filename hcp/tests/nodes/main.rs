@@ -168,10 +168,10 @@ async fn a_full_disk_and_a_lost_pause_are_refused_and_a_moment_is_restored() {
         () = bed.refuses("has removed the pause") => {}
     }
     bed.ctl.ends(&format!("{RESTORE} --undo"), 0).await;
-    Box::pin(a_moment_is_restored_without_a_write_to_the_store(&bed)).await;
+    Box::pin(a_moment_is_restored_and_the_store_gets_only_its_records(&bed)).await;
 }
 
-async fn a_moment_is_restored_without_a_write_to_the_store(bed: &Bed) {
+async fn a_moment_is_restored_and_the_store_gets_only_its_records(bed: &Bed) {
     let recorded = async {
         bed.plane.write("recorded").await.unwrap();
         sleep(Duration::from_secs(15)).await;
@@ -181,7 +181,11 @@ async fn a_moment_is_restored_without_a_write_to_the_store(bed: &Bed) {
         () = recorded => {}
     }
     bed.plane.write("unrecorded").await.unwrap();
-    let files = || bed.ctl.command("/usr/bin/find").args(["store", "-ls"]).output().unwrap().stdout;
+    let files = || {
+        let mut find = bed.ctl.command("/usr/bin/find");
+        let found = find.args(["store", "-type", "f", "-printf", "%f %s %T@\\n"]).output().unwrap();
+        String::from_utf8(found.stdout).unwrap().lines().map(str::to_owned).collect::<BTreeSet<_>>()
+    };
     let objects = "get hostedclusters,statefulsets,secrets -A -o jsonpath={.items[*].metadata.resourceVersion}";
     let before = (files(), bed.kubectl(objects).await);
     bed.ctl.ends("restore clusters/prod --at latest --dry-run", 0).await;
@@ -192,5 +196,9 @@ async fn a_moment_is_restored_without_a_write_to_the_store(bed: &Bed) {
     bed.ctl.ends(&job, 0).await;
     assert!(bed.ctl.ends(&job, 0).await.err.contains("has already ended"));
     assert!(bed.serves("recorded").await && !bed.serves("unrecorded").await);
-    assert_eq!(files(), before.0);
+    let after = files();
+    assert!(after.is_superset(&before.0), "{after:?}");
+    let added = after.difference(&before.0).filter_map(|file| file.split(' ').next());
+    let records = ["etcd-0.restored", "etcd-1.restored", "etcd-2.restored", "restore"];
+    assert_eq!(added.collect::<Vec<_>>(), records.map(|name| format!("000001.{name}")));
 }
