@@ -55,10 +55,8 @@ async fn a_single_member_keeps_serving_until_its_restore_can_work() {
     assert!(user.run(&restore, 1).contains("add --save-survivor"));
     let saved = user.run(&format!("{restore} --save-survivor"), 0);
     assert!(user.run(&restore, 1).contains("the imported backup"));
-    let restore = format!(
-        "{restore} {}",
-        saved.split_once("any --at by ").unwrap().1.split(';').next().unwrap()
-    );
+    let next = saved.split_once("next: run `hcpctl ").unwrap().1.split('`').next().unwrap();
+    let restore = format!("{next} --yes");
     // The image of etcd has no shell.
     assert!(
         user.run(&format!("{restore} --helper-image localhost/etcd:3.6"), 3)

@@ -68,7 +68,7 @@ impl User {
         let mut count = 0;
         for line in text.lines().map(str::trim_start) {
             match line.split_once(' ') {
-                Some(("kubectl", _)) => drop(shell(line)),
+                Some(("kubectl", _)) => type_kubectl(line),
                 Some(("hcpctl", words)) => drop(self.run(&format!("{words} --yes"), 0)),
                 _ => continue,
             }
@@ -120,6 +120,20 @@ impl Drop for Running {
     fn drop(&mut self) {
         let _ = self.0.kill().and_then(|()| self.0.wait());
     }
+}
+
+/// Types a printed command. If the caller's role lacks nodes or volumes, the administrator types the
+/// command with the kubeconfig of the test.
+fn type_kubectl(line: &str) {
+    let ended = Command::new("sh").args(["-ec", line]).output().unwrap();
+    if ended.status.success() {
+        return;
+    }
+    let error = String::from_utf8_lossy(&ended.stderr);
+    let needs_admin = error.contains("(Forbidden)") && error.contains("at the cluster scope");
+    assert!(needs_admin, "{line}\n{error}");
+    let (_, rest) = line.split_once("kubectl --kubeconfig ").unwrap();
+    shell(&format!("kubectl {}", rest.split_once(' ').unwrap().1));
 }
 
 /// Runs a script that must succeed, and returns its output.
