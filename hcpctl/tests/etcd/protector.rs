@@ -83,8 +83,9 @@ async fn three_members_are_restored_to_one() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn backups_go_on_after_an_accepted_removal_of_two_members() {
+    const ROLE: &str = "added-after-the-removal";
     let mut hosts = Hosts::new();
-    let mut etcd = hosts.start_all(3).await;
+    let etcd = hosts.start_all(3).await;
     let protect = protect(&mut hosts, "--period 200ms").await;
     let is_alone = async || {
         let list = etcd.clone().member_list().await.ok()?;
@@ -100,16 +101,22 @@ async fn backups_go_on_after_an_accepted_removal_of_two_members() {
     Box::pin(eventually("the removals", PATIENCE, is_alone)).await.unwrap();
     hosts.run("backup accept main --yes", 0);
     protect.has_no_problem().await;
-    let backed_up_members = || {
-        hosts.run("backup export main newest.db", 0);
-        let members = hcp::etcd::snapshot::inspect(&hosts.path("newest.db")).unwrap().members;
-        fs::remove_file(hosts.path("newest.db")).unwrap();
-        members.len()
+    // A write can time out while the last member takes over.
+    let has_role = async || {
+        let _ = etcd.clone().role_add(ROLE).await;
+        etcd.clone().role_get(ROLE).await.ok()
     };
-    let has_one_member = async || (backed_up_members() == 1).then_some(());
-    eventually("a backup with one member", PATIENCE, has_one_member).await.unwrap();
-    backed_up(&hosts, "a role", etcd.role_add("reader")).await.unwrap();
-    assert_eq!(backed_up_members(), 1);
+    Box::pin(eventually("the role in etcd", PATIENCE, has_role)).await.unwrap();
+    // A running backup can get the role and keep its earlier time, so only the content tells.
+    let newest = hosts.path("newest.db");
+    let is_backed_up = async || {
+        let _ = fs::remove_file(&newest);
+        hosts.run("backup export main newest.db", 0);
+        String::from_utf8_lossy(&fs::read(&newest).unwrap()).contains(ROLE).then_some(())
+    };
+    let found = eventually("the role in a backup", PATIENCE, is_backed_up).await;
+    assert!(found.is_ok(), "{}", protect.log());
+    assert_eq!(hcp::etcd::snapshot::inspect(&newest).unwrap().members.len(), 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]
