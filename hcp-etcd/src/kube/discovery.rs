@@ -69,7 +69,7 @@ pub struct HostedEtcd {
 #[derive(Debug, thiserror::Error)]
 pub enum KubeError {
     /// The Kubernetes API refused a call, or did not answer.
-    #[error("cannot {what}; {}", remedy(source))]
+    #[error("cannot {what}; {}", api_remedy(source))]
     Api {
         /// The object that was asked for.
         what: String,
@@ -456,7 +456,9 @@ pub(super) async fn answer<T>(
 }
 
 /// Returns the advice for a request that the Kubernetes API has refused, or has not answered.
-pub(super) fn remedy(error: &kube::Error) -> &'static str {
+#[doc(hidden)]
+#[must_use]
+pub fn api_remedy(error: &kube::Error) -> &'static str {
     let kube::Error::Api(status) = error else {
         return "check your kubeconfig and the connection to the Kubernetes API server";
     };

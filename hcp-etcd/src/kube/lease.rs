@@ -13,6 +13,7 @@ use crate::recovery::stored::{decode, encode};
 use crate::recovery::{Holder, Logbook, LogbookError, LogbookStore};
 use crate::transient::is_transient_request;
 
+use super::discovery::api_remedy;
 use super::pod::ETCD;
 use super::restart::denial::one_line;
 
@@ -130,17 +131,14 @@ fn failed(name: &str, error: &kube::Error) -> LogbookError {
             LogbookError::unavailable(format_args!("Lease {name}: {error}"))
         }
         kube::Error::Api(status) => {
-            let remedy = if status.code == 403 {
-                LogbookError::FORBIDDEN
+            let answer = one_line(&status.message);
+            if status.code == 403 {
+                LogbookError::Failed(format!("Lease {name}: {answer}{}", LogbookError::FORBIDDEN))
             } else {
-                "; check the API server and your login"
-            };
-            LogbookError::Failed(format!("Lease {name}: {}{remedy}", one_line(&status.message)))
+                LogbookError::Failed(format!("Lease {name}: {answer}; {}", api_remedy(error)))
+            }
         }
-        _ => LogbookError::Failed(format!(
-            "Lease {name}: {error}; {}",
-            super::discovery::remedy(error)
-        )),
+        _ => LogbookError::Failed(format!("Lease {name}: {error}; {}", api_remedy(error))),
     }
 }
 
@@ -165,5 +163,15 @@ mod tests {
             assert_eq!(failed(NAME, &kube::Error::Api(status)).is_retryable(), expected, "{code}");
         }
         assert!(failed(NAME, &kube::Error::Service("connection refused".into())).is_retryable());
+    }
+
+    #[test]
+    fn the_remedy_fits_the_answer() {
+        for (code, words) in [(401, "log in"), (403, "permissions"), (422, "admission")] {
+            let status = serde_json::from_value(serde_json::json!({ "code": code })).unwrap();
+            let error = failed(NAME, &kube::Error::Api(status));
+            assert!(error.to_string().contains(words), "{error}");
+            assert_eq!(error.is_forbidden(), code == 403, "{error}");
+        }
     }
 }

@@ -471,7 +471,7 @@ fn unreadable(action: ControlAction, member: &MemberName) -> impl Fn(KubeError) 
 }
 
 fn failure(action: ControlAction, member: &MemberName, error: &kube::Error) -> ControlError {
-    let problem = format!("the Kubernetes API says: {error}; {}", super::discovery::remedy(error));
+    let problem = format!("the Kubernetes API says: {error}; {}", super::api_remedy(error));
     if super::discovery::is_forbidden(error) {
         return ControlError::forbidden(action, member.clone(), problem);
     }

@@ -60,6 +60,8 @@ pub use ::kube;
 
 pub use access::Access;
 pub use certificates::{Certificates, SecretKeys};
+#[doc(hidden)]
+pub use discovery::api_remedy;
 pub use discovery::{HostedEtcd, KubeError, StatefulSetConfig};
 pub use lease::LeaseLogbook;
 pub use members::PodMembers;

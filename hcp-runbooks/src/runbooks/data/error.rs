@@ -6,7 +6,7 @@ use std::fmt;
 use hcp_core::pause::PauseError;
 use hcp_core::{NameError, kube_error};
 use hcp_etcd::backup::BackupError;
-use hcp_etcd::kube::KubeError;
+use hcp_etcd::kube::{KubeError, api_remedy};
 use hcp_etcd::recovery::{ApiError, ApiErrorKind, LogbookError, RecoveryError};
 
 use super::location::{Location, Side};
@@ -47,7 +47,7 @@ pub enum RunbookError {
         missing: String,
     },
     /// The Kubernetes API refused a request, or did not answer.
-    #[error("cannot {what}; if this lasts, check the connection and the permissions")]
+    #[error("cannot {what}; {}", api_remedy(source))]
     Api {
         /// The request.
         what: String,
@@ -329,5 +329,22 @@ impl From<BackupError> for Fault {
 impl From<PauseError> for Fault {
     fn from(error: PauseError) -> Self {
         RunbookError::Pause(Box::new(error)).into()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_remedy_fits_the_answer_of_the_api_server() {
+        for (code, words) in
+            [(401, "log in"), (403, "RBAC"), (422, "admission"), (503, "try again")]
+        {
+            let status = serde_json::from_value(serde_json::json!({ "code": code })).unwrap();
+            let source = kube::Error::Api(status).into();
+            let error = RunbookError::Api { what: "create a pod".to_owned(), source };
+            assert!(error.to_string().contains(words), "{code}: {error}");
+        }
     }
 }
