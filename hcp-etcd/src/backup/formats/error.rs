@@ -253,6 +253,10 @@ impl From<RestoreRefusal> for BackupError {
 fn store_remedy(action: &str, reason: &str) -> &'static str {
     if reason == MERGED {
         "try again"
+    } else if reason.ends_with(DENIED) && reason.contains("LocalFileSystem") {
+        "check the owner and mode of the backup store's directory"
+    } else if reason.ends_with(LASTING) && reason.contains("(os error ") {
+        "check that the backup store's directory exists and is mounted"
     } else if reason.ends_with(DENIED) {
         "check that your credentials for the backup store are valid, and have permission for this \
          request"

@@ -343,6 +343,19 @@ mod tests {
     }
 
     #[test]
+    fn the_remedy_for_a_directory_names_no_bucket_and_no_credentials() {
+        let cause = |code| Box::new(io::Error::from_raw_os_error(code));
+        for (error, remedy) in [
+            (Error::Generic { store: "LocalFileSystem", source: cause(13) }, "owner and mode"),
+            (Error::NotFound { path: "/store/prod".to_owned(), source: cause(2) }, "is mounted"),
+        ] {
+            let error = failed("write", &Path::from("prod"), &error);
+            assert!(error.to_string().contains(remedy), "{error}");
+            assert!(!error.is_retryable(), "{error}");
+        }
+    }
+
+    #[test]
     fn an_answer_is_shown_without_what_it_repeats_of_the_request() {
         let answer = "Error performing GET https://s3/backups in 2ms - Server returned non-2xx status code: 403 \
             Forbidden: <?xml version=\"1.0\"?><Error><Code>SignatureDoesNotMatch</Code><Message>The signature does not \
