@@ -47,18 +47,20 @@ impl NextAction {
     pub fn of_findings<'a>(
         findings: impl IntoIterator<Item = &'a Finding<UpgradeRule>>,
     ) -> Vec<Self> {
-        each_once(findings.into_iter().filter_map(|finding| match finding.rule {
+        each_once(findings.into_iter().flat_map(|finding| match finding.rule {
             UpgradeRule::ReleaseUnknown { .. } | UpgradeRule::PoolReleaseUnknown { .. } => {
-                Some(Self::NameRelease)
-            }
-            // An accepted risk is a warning.
-            UpgradeRule::RiskApplies { .. } | UpgradeRule::RiskNotEvaluated { .. } => {
-                (finding.severity == Severity::Refusal).then_some(Self::AcceptRisk)
+                vec![Self::NameRelease]
             }
             UpgradeRule::ReleaseUnchecked { .. }
             | UpgradeRule::NoGraph { .. }
             | UpgradeRule::NotInGraph { .. }
-            | UpgradeRule::NoPath { .. } => Some(Self::GiveGraph),
+            | UpgradeRule::NoPath { .. } => vec![Self::GiveGraph],
+            // An accepted risk or rule is a warning.
+            _ if finding.severity != Severity::Refusal => Vec::new(),
+            UpgradeRule::RiskApplies { .. } | UpgradeRule::RiskNotEvaluated { .. } => {
+                vec![Self::AcceptRisk]
+            }
+            UpgradeRule::KnownRisk { .. } => vec![Self::AcceptRisk, Self::AcceptRule],
             // Only these remedies offer to accept the rule. Other refusals should be fixed.
             UpgradeRule::NoNodePools
             | UpgradeRule::NotInstalled
@@ -66,10 +68,8 @@ impl NextAction {
             | UpgradeRule::ReconciliationFails { .. }
             | UpgradeRule::MayHaveBegun { .. }
             | UpgradeRule::PoolFailed { .. }
-            | UpgradeRule::ImagesPinned { .. } => {
-                (finding.severity == Severity::Refusal).then_some(Self::AcceptRule)
-            }
-            _ => None,
+            | UpgradeRule::ImagesPinned { .. } => vec![Self::AcceptRule],
+            _ => Vec::new(),
         }))
     }
 
@@ -180,6 +180,27 @@ mod tests {
     use hcp_etcd::backup::{BackupStore, ImportOptions};
 
     use super::*;
+
+    #[test]
+    fn a_refusal_that_offers_acceptance_says_how_to_accept() {
+        let text = String::new;
+        for rule in [
+            UpgradeRule::NoNodePools,
+            UpgradeRule::NotInstalled,
+            UpgradeRule::ServersAtRisk { condition: text(), remedy: "" },
+            UpgradeRule::ReconciliationFails { condition: text() },
+            UpgradeRule::MayHaveBegun { release: text() },
+            UpgradeRule::PoolFailed { state: text() },
+            UpgradeRule::ImagesPinned { images: text() },
+            UpgradeRule::KnownRisk { version: "4.17.3".parse().unwrap(), message: text() },
+        ] {
+            let mut finding = Finding::refusal(hcp_core::JsonPath::fields("spec"), rule);
+            let actions = NextAction::of_findings([&finding]);
+            assert!(actions.contains(&NextAction::AcceptRule), "{finding}");
+            finding.severity = Severity::Warning;
+            assert_eq!(NextAction::of_findings([&finding]), [], "{finding}");
+        }
+    }
 
     #[tokio::test]
     async fn an_action_is_found_behind_sources_and_transparent_errors() {
