@@ -17,7 +17,7 @@ pub struct ManualPage(pub &'static str);
 impl ManualPage {
     fn at(self, address: &str) -> String {
         match address.trim_end_matches('/') {
-            "" => format!("docs/{}.md", self.0),
+            "" => format!("docs/{}.md of the hcp source repository", self.0),
             address => format!("{address}/{}.html", self.0),
         }
     }
@@ -35,7 +35,7 @@ mod tests {
 
     #[test]
     fn a_page_is_a_url_once_the_manual_has_an_address() {
-        assert_eq!(ManualPage("MOVE").at(""), "docs/MOVE.md");
+        assert_eq!(ManualPage("MOVE").at(""), "docs/MOVE.md of the hcp source repository");
         assert_eq!(ManualPage("MOVE").at("https://a.example/b/"), "https://a.example/b/MOVE.html");
     }
 }
