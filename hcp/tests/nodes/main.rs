@@ -183,13 +183,15 @@ async fn a_moment_is_restored_and_the_store_gets_only_its_records(bed: &Bed) {
     bed.plane.write("unrecorded").await.unwrap();
     let files = || {
         let mut find = bed.ctl.command("/usr/bin/find");
-        let found = find.args(["store", "-type", "f", "-printf", "%f %s %T@\\n"]).output().unwrap();
+        find.args(["store", "-type", "f", "-printf", "%f %p %m %u:%g %s %T@\\n"]);
+        let found = find.output().unwrap();
         String::from_utf8(found.stdout).unwrap().lines().map(str::to_owned).collect::<BTreeSet<_>>()
     };
     let objects = "get hostedclusters,statefulsets,secrets -A -o jsonpath={.items[*].metadata.resourceVersion}";
-    let before = (files(), bed.kubectl(objects).await);
+    let tree = || bed.ctl.command("/usr/bin/find").args(["store", "-ls"]).output().unwrap().stdout;
+    let before = (files(), tree(), bed.kubectl(objects).await);
     bed.ctl.ends("restore clusters/prod --at latest --dry-run", 0).await;
-    assert_eq!((files(), bed.kubectl(objects).await), before);
+    assert_eq!((files(), tree(), bed.kubectl(objects).await), before);
 
     let job = format!("{RESTORE} --at latest --once job");
     bed.ctl.interrupt_at(&job, "forbid automatic repairs of etcd: done").await;
