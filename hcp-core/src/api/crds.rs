@@ -55,7 +55,10 @@ pub fn crd_to_yaml(crd: &CustomResourceDefinition) -> Result<String, CrdError> {
 /// A definition that cannot be written as YAML.
 #[cfg(feature = "yaml")]
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("writing a custom resource definition as YAML: {cause}")]
+#[error(
+    "cannot write the custom resource definition as YAML: {cause}; correct the definition that \
+     you passed to crd_to_yaml, or report a bug if it came unchanged from this library"
+)]
 #[non_exhaustive]
 pub struct CrdError {
     /// The cause.

@@ -114,13 +114,17 @@ impl<'a> Deserializer<'a> for Reader<'a> {
     fn deserialize_enum<V: Visitor<'a>>(
         self,
         _: &str,
-        _: &[&str],
+        options: &[&str],
         visitor: V,
     ) -> Result<V::Value, Mistake> {
         match (self.0.scalar(), self.0.entries()) {
             (Some(name), _) => visitor.visit_enum(StrDeserializer::new(name)),
             (None, entry @ [_]) => visitor.visit_enum(MapAccessDeserializer::new(Entries(entry))),
-            _ => Err(Mistake::custom("expected one option, as a name or as a map with one key")),
+            _ => Err(Mistake::custom(format!(
+                "the value is not a single option: expected exactly one of {}, as a plain name \
+                 or as the only key of a map",
+                options.join(", ")
+            ))),
         }
     }
 

@@ -19,7 +19,8 @@ crate::rules! {
             "stop, and find out who replaced the object";
         /// The object is being deleted.
         Deleting = "pause-object-deleting",
-            "the object is being deleted, which a pause does not prevent", "stop";
+            "the object is being deleted, which a pause does not prevent",
+            "do not rely on the pause; find out who is deleting the object";
         /// The object was read before it was written.
         Stale {
             /// The generation that was read.
@@ -87,10 +88,11 @@ crate::rules! {
              control-plane-operator for a HostedControlPlane";
         /// The `Cluster` of Cluster API is not paused, so machines are still created and deleted.
         ClusterActive = "pause-cluster-active",
-            "the Cluster of Cluster API is not paused",
-            "wait; a HyperShift operator before 4.18 never pauses the Cluster, so if yours is \
-             that old, make sure that its version can be read from the ConfigMap \
-             hypershift/supported-versions";
+            "the Cluster of Cluster API is not paused, so machines can still be created and deleted",
+            "wait until the HyperShift operator pauses it; an operator before 4.18 never does, and \
+             this check passes then, with a warning, only if it can read the operator's version: \
+             make sure that the ConfigMap hypershift/supported-versions exists and that you may \
+             read it";
         /// Cluster API still manages the machines of a node pool.
         MachinesActive {
             /// The node pool.

@@ -213,7 +213,12 @@ impl Observed {
             let name = format!("{} {}/{}", machines.kind, machines.namespace, machines.name);
             if pool.object.deleting {
                 // The operator does not unpause the machines of such a pool, and Cluster API deletes nothing that is paused.
-                return Some(format!("{name} is still paused, so its pool is never deleted; remove its annotation {CAPI_PAUSED}"));
+                return Some(format!(
+                    "somebody has asked to delete NodePool {}, but its {name} is still paused, so \
+                     the pool is never deleted; remove its annotation {CAPI_PAUSED} to let that \
+                     deletion finish, which deletes the pool's machines",
+                    pool.object.name
+                ));
             }
             Some(left(name, Round::of(&pool.conditions).stopped_by()))
         })

@@ -7,7 +7,8 @@ use crate::path::JsonPath;
 /// A field with the wrong type.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "{kind} {name}: {path} is {found}, not {expected}; read the object from the API server again"
+    "{kind} {name}: {path} is {found}, not {expected}, so the object was read incomplete or \
+     malformed; try again, and if the error repeats, inspect that field with kubectl get -o yaml"
 )]
 #[non_exhaustive]
 pub struct ShapeError {

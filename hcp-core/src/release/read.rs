@@ -53,7 +53,10 @@ pub enum ReadReleaseError {
     )]
     NoCryptoProvider,
     /// The configuration of the client is not valid.
-    #[error("the configuration of the registry client is not valid")]
+    #[error(
+        "cannot create the registry client; check the CA certificates and the proxy URLs in the \
+         ClientConfig that you passed to read_release"
+    )]
     Config(#[source] OciDistributionError),
     /// No registry returned the image.
     #[error("cannot read release image {image}: {}", Tried(tried))]
@@ -216,7 +219,8 @@ async fn read(
                 OciManifest::Image(manifest) => (manifest, architectures),
                 OciManifest::ImageIndex(_) => {
                     return Err(not_a_release(
-                        "the image index refers to another index, which is not supported",
+                        "its index lists another index, whereas a release lists one image for \
+                         each architecture; check that you named an OpenShift release image",
                     ));
                 }
             }

@@ -26,7 +26,8 @@ pub struct UpgradeRecord {
 /// The annotation [`UpgradeRecord::ANNOTATION`] cannot be read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "the annotation {} is damaged, or is not in format version {FORMAT}",
+    "it is not known whether the last upgrade has finished: the annotation {}, which records its \
+     target and times, is damaged, or is not in format version {FORMAT}",
     UpgradeRecord::ANNOTATION
 )]
 #[non_exhaustive]

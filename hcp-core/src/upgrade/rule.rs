@@ -337,7 +337,8 @@ crate::rules! {
             minor: Minor,
         } = "no-update-path",
             "the channel {channel} offers this cluster no update to {minor}",
-            "check that the cluster reaches the update service, and wait until it offers a release";
+            "this warning does not block the upgrade, but it is safer to wait until the channel \
+             offers one; check that the cluster reaches the update service";
         /// The documentation of 4.15 describes updates only for some platforms.
         UndocumentedPlatform {
             /// The platform.
@@ -459,7 +460,8 @@ crate::rules! {
             image: String,
         } = "graph-differs",
             "the update graph has another image for {version} than {image}",
-            "check that the graph and the image are for the architecture of the cluster";
+            "a release has a different digest for each architecture, so check that the graph and \
+             the image are for the architecture of the cluster";
         /// No updates of the graph lead to the target.
         NoPath {
             /// The present version.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::NameError;
 use crate::kube_error::{is_forbidden, is_retryable};
-use crate::pause::{NotProven, PauseRefusal, ShapeError};
+use crate::pause::{NotProven, PauseGap, PauseRefusal, PausedKind, ShapeError};
 
 /// An object that cannot be read, paused or unpaused.
 #[derive(Debug, thiserror::Error)]
@@ -97,9 +97,7 @@ pub enum WaitError {
         waited: Duration,
     },
     /// The hosted cluster was replaced, deleted or unpaused.
-    #[error(
-        "somebody has replaced, deleted or unpaused the hosted cluster during the wait; check its state, and pause it again only if it is still the cluster that you meant and is not being deleted"
-    )]
+    #[error("{}", why_hopeless(missing))]
     Hopeless {
         /// The missing parts.
         #[source]
@@ -108,6 +106,24 @@ pub enum WaitError {
     /// An object cannot be read.
     #[error(transparent)]
     Read(#[from] PauseError),
+}
+
+/// Says what has happened to the hosted cluster during the wait.
+fn why_hopeless(missing: &NotProven) -> &'static str {
+    let of_cluster = PausedKind::HostedCluster.name();
+    let gaps = missing.gaps.iter().filter(|gap| gap.object.starts_with(of_cluster));
+    if gaps.clone().any(|gap| matches!(gap.rule, PauseGap::Deleting)) {
+        "the hosted cluster is being deleted, so another attempt to pause it will not help"
+    } else if gaps.clone().any(|gap| matches!(gap.rule, PauseGap::Replaced { .. })) {
+        "somebody has deleted and recreated the hosted cluster; check the new one before you \
+         pause it"
+    } else if gaps.clone().any(|gap| matches!(gap.rule, PauseGap::Meaningless { .. })) {
+        "somebody has overwritten spec.pausedUntil during the wait, so the hosted cluster is no \
+         longer paused"
+    } else {
+        "the pause of the hosted cluster was removed during the wait, or ends too soon; check \
+         spec.pausedUntil before you pause it again"
+    }
 }
 
 impl WaitError {

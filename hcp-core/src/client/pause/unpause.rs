@@ -80,7 +80,9 @@ fn decide(
                 && upstream::parse(&text).meaning.pauses_at(since)
             {
                 note(format!(
-                    "somebody else had set pausedUntil to {text:?}, and this value stays"
+                    "somebody else had set pausedUntil to {text:?}, and this value stays: it is \
+                     older than the pause that was just released, and has no recorded owner; to \
+                     end it too, remove spec.pausedUntil"
                 ));
             }
             Ok(Some(Change::new(patch).or(fallback)))

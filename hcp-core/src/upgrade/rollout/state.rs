@@ -164,8 +164,13 @@ impl Rollout {
     /// Describes the checks that did not pass.
     pub(crate) fn missing(&self) -> String {
         let missing = self.evidence.iter().filter(|evidence| !evidence.outcome.is_good());
-        let missing =
-            missing.map(|evidence| format!("{} ({})", evidence.check.name(), evidence.seen));
+        let missing = missing.map(|Evidence { check, seen, .. }| match check {
+            Check::NewestIsSpec => format!(
+                "expected the release of spec.release.image as the newest entry of \
+                 status.version.history, but found ({seen})"
+            ),
+            _ => format!("expected {}, but found ({seen})", check.name()),
+        });
         missing.collect::<Vec<_>>().join("; ")
     }
 }
