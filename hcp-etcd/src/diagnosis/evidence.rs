@@ -194,7 +194,10 @@ impl fmt::Display for Evidence {
             Self::PeerUrlDiffers { listed } => {
                 write!(
                     f,
-                    "the member list has the peer URL {listed} for it, which differs from its configured peer URL"
+                    "etcd's member list has the peer URL {listed} for it, but the StatefulSet or \
+                     host list that this program was given has another, so its peers may not find \
+                     it after a restart; if it does not listen at {listed}, correct the member \
+                     list with `etcdctl member update`"
                 )
             }
             Self::DataDirectoryGone => f.write_str("its data directory is gone"),
@@ -238,8 +241,9 @@ impl fmt::Display for Evidence {
             Self::NotInEachOthersList { other, listed } => {
                 write!(
                     f,
-                    "this member and {other} both reach a quorum, but their member lists differ, \
-                     so they act as separate clusters (entries in this member's list: {listed})"
+                    "split brain: this member and {other} both reach a quorum, but their member \
+                     lists differ, so they act as separate clusters (entries in this member's \
+                     list: {listed})"
                 )
             }
         }

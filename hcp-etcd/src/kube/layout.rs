@@ -43,9 +43,11 @@ impl<'a> Layout<'a> {
         });
         let found = pod.containers.iter().find(|container| container.name == name);
         let container = found.ok_or_else(|| {
+            let names: Vec<_> = pod.containers.iter().map(|it| it.name.as_str()).collect();
             format!(
-                "has no container {name}; specify which of its containers runs \
-                etcd"
+                "has no container {name}, only [{}]; set the container option to the one that \
+                 runs etcd",
+                names.join(", ")
             )
         })?;
         Ok(Self { set, spec, pod, container, sources: Arc::default() })

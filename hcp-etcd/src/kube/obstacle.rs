@@ -107,9 +107,11 @@ impl fmt::Display for RepairObstacle {
             ),
             Self::Operator { kind } => write!(
                 f,
-                "the operator of {kind} owns this StatefulSet, and its repair and this repair could undo \
-                 each other; for the etcd of a hosted cluster, name the hosted cluster instead of the \
-                 StatefulSet; otherwise see the other layouts in {OTHER_LAYOUTS}"
+                "the operator of {kind} owns this StatefulSet, and its repair and this repair \
+                 could undo each other; for the etcd of a hosted cluster, name the hosted cluster \
+                 instead of the StatefulSet; otherwise leave the repair to that operator, or \
+                 replace the member by hand, as \"Other layouts\" in {OTHER_LAYOUTS} shows for \
+                 some operators"
             ),
             Self::OrderedPods => write!(
                 f,

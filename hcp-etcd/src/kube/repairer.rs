@@ -57,10 +57,13 @@ impl fmt::Display for Repairer {
                  member; to leave repairs to hcp, install HyperShift with \
                  --enable-etcd-recovery=false"
             }
-            Self::Hcp => "only hcp repairs this etcd; HyperShift's own automatic etcd recovery does not act on it, so it is repaired only if you run this program's repairs",
+            Self::Hcp => "HyperShift's own automatic etcd recovery does not act on this etcd, so it cannot \
+                 interfere with hcp's repairs; no change to HyperShift is needed",
             Self::Unknown => {
-                "the HyperShift operator was not found; if that operator does run, it repairs \
-                 this etcd before hcp does, unless it was installed with --enable-etcd-recovery=false"
+                "the HyperShift operator was not found, so it is unknown whether HyperShift's own \
+                 etcd recovery is on. This does not hold back hcp's repairs, but HyperShift may \
+                 act first; to rule that out, install HyperShift with \
+                 --enable-etcd-recovery=false"
             }
         })
     }

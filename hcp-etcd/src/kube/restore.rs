@@ -404,12 +404,23 @@ impl fmt::Display for SetRestore {
             )?;
         }
         for (number, phase) in (1..).zip(RestorePhase::ALL) {
-            writeln!(f, "  {number}. {phase}")?;
+            match phase {
+                RestorePhase::Prepare if self.stops_first => writeln!(
+                    f,
+                    "  {number}. only test the container images (the progress output still calls \
+                     this step \"{phase}\")"
+                )?,
+                RestorePhase::Stop if self.stops_first => {
+                    writeln!(f, "  {number}. {phase}, then unpack the data onto each volume")?;
+                }
+                _ => writeln!(f, "  {number}. {phase}")?,
+            }
         }
         if self.stops_first {
             writeln!(
                 f,
-                "In this restore, phase 1 only tests the container images. The backup is unpacked after etcd has stopped, which makes the downtime longer."
+                "In this restore, the backup is unpacked after etcd has stopped, which makes the \
+                 downtime longer."
             )?;
         }
         write!(

@@ -147,7 +147,7 @@ pub enum RecoveryError {
         source: std::io::Error,
     },
     /// The logbook cannot be used, so the step was not made.
-    #[error("the next step was not started")]
+    #[error("the next step of the plan cannot start")]
     Logbook(#[from] LogbookError),
     /// Somebody has forbidden all replicas to act.
     #[error("repairs are suspended: {why}")]

@@ -352,8 +352,9 @@ impl fmt::Display for Reason {
             ),
             Self::NoQuorumWithout { member, healthy, voters, quorum } => write!(
                 f,
-                "without {member} only {healthy} of {voters} voters are healthy, and the quorum \
-                 is {quorum}: repair the other members first"
+                "replacing {member} means removing it first; then only {healthy} of the {voters} \
+                 other voters would be healthy, and the quorum is {quorum}: first repair the \
+                 other voters that are not shown as healthy"
             ),
             Self::UnseenVoters { healthy, quorum } => write!(
                 f,
@@ -405,9 +406,10 @@ impl fmt::Display for Reason {
             ),
             Self::HoldsMore { member } => write!(
                 f,
-                "the data of {member} may hold writes that the cluster lacks: inspect these data. If you \
-                 do not need them, accept the cluster as it is (its current data then counts as \
-                 correct); or, if a repair has already set these data aside, delete them by hand"
+                "the old data of {member} may hold writes that the cluster lacks, so they are \
+                 left as they are: check whether etcd's clients miss any recent writes. To allow \
+                 a replacement without those writes, accept the cluster as it is (its current \
+                 data then counts as correct)"
             ),
             Self::NeverSeen { member } => write!(
                 f,
@@ -430,9 +432,10 @@ impl fmt::Display for Reason {
             ),
             Self::UndeclaredMember { member, id: None } => write!(
                 f,
-                "another member answers at the client URL of {member}: correct the topology (the members \
-                 that this program was given), or, if {member} runs on the data of that other member, \
-                 stop {member} at once"
+                "another member answers at the client URL of {member}: check where that URL \
+                 leads, and correct the URL (on Kubernetes, in the StatefulSet) or its DNS name. \
+                 If it does lead to {member}, then {member} runs on the other member's data: stop \
+                 {member} at once"
             ),
             Self::FaultIsOurs { member, kind: Some(kind) } => {
                 write!(f, "{member} cannot be asked: {kind}; {}. This program does not change the member meanwhile", kind.remedy())
@@ -460,7 +463,9 @@ impl fmt::Display for Reason {
             ),
             Self::KeepsExiting { member, cause: ExitCause::DiskFull, .. } => write!(
                 f,
-                "{member} does not run, as its disk is full: free space on that disk. Old data that earlier repairs have set aside also use space"
+                "{member} does not run, as its disk is full: free space on that disk. Its data \
+                 directory may have subdirectories member.old-N, with the data from before a \
+                 restore or repair; etcd does not use them, so you can move them to another disk"
             ),
             Self::KeepsExiting { member, exits, cause } => write!(
                 f,
@@ -478,7 +483,9 @@ impl fmt::Display for Reason {
                 member at a time, so this replacement cannot start while {member} is still \
                 joining"),
             Self::MakesWay { member, other } => {
-                write!(f, "{member} cannot be started, so {other} is repaired first")
+                write!(f, "{member} cannot be started, and blocks the repair of {other}, which has \
+                     failed too, because members join one at a time; so the repair removes \
+                     {member} for now, replaces {other}, and then adds {member} again")
             }
             Self::WouldCopyBadStore { member } => write!(
                 f,
@@ -526,12 +533,14 @@ impl fmt::Display for Reason {
                     reads it again by itself", whole_seconds(*at))
             }
             Self::StoresNotCompared => {
-                f.write_str("this step needs a hash comparison that confirms the members' data, \
-                    and there is none yet")
+                f.write_str("this step needs a hash comparison that confirms the members' data, and there \
+                     is none yet; only a running repair makes one by itself. In your own code, \
+                     observe the members with Depth::Everyone, and diagnose again")
             }
             Self::NoFreshSnapshot => {
-                f.write_str("there is no verified snapshot from the last ten minutes; a running \
-                    repair takes one by itself")
+                f.write_str("there is no verified snapshot from the last ten minutes; only a running \
+                     repair takes one by itself. In your own code, take and verify a snapshot, \
+                     and pass its SnapshotRecord to this check")
             }
             Self::ClusterNotHealthy { state } => {
                 write!(f, "the cluster is {state}: repair it first")
@@ -545,12 +554,15 @@ impl fmt::Display for Reason {
                 whole_seconds(*since)
             ),
             Self::NoSuchMember { member } => write!(f, "there is no member {member}"),
-            Self::IsLeader { member } => write!(f, "{member} is the leader; a running repair first \
-                moves leadership to another member by itself"),
+            Self::IsLeader { member } => write!(f, "{member} is the leader, so leadership must move to another member first; only a \
+                 running repair does that by itself. In your own code, move the leadership, and \
+                 diagnose again"),
             Self::QuotaTooSmall => f.write_str(
-                "alarm NOSPACE stays, because the current keys and values fill more than 90 % of \
-                 the quota, or the quota is unknown: delete keys, or raise --quota-backend-bytes, \
-                 and try again",
+                "alarm NOSPACE stays, because 10 % of the quota could not be confirmed as free: \
+                 in each member's /metrics, compare etcd_mvcc_db_total_size_in_use_in_bytes with \
+                 etcd_server_quota_backend_bytes. Above 90 %, delete keys, or raise \
+                 --quota-backend-bytes, and try again. Below that, this program may be unable to \
+                 read the quota: defragment each member, then run `etcdctl alarm disarm`",
             ),
         }
     }

@@ -105,7 +105,9 @@ async fn open_restored(base: &Backup, client: &Client) -> Result<(Keys, Position
     let problem = if id == base.cluster_id {
         Some(
             "reports the same cluster id as the original etcd, although a restore creates a new \
-            id, so its address may lead to the original etcd",
+             id, so this program may be connected to the original etcd twice; before you try \
+             again, check that the kubeconfig context and the etcd pods' DNS names for the \
+             destination do not lead to the source",
         )
     } else if base.openshift_id.is_some() && openshift_id(client).await? != base.openshift_id {
         Some("belongs to another OpenShift cluster")
@@ -124,12 +126,15 @@ fn check(
 ) -> Result<(), BackupError> {
     let has_lost = position.revision < base.revision
         || base.born.is_some_and(|born| position.born != Some(born));
-    match problem.or_else(|| {
-        has_lost.then_some(
-            "does not have the data of the backup: its \
-        revision is lower than that of the backup, or it has a different history",
-        )
-    }) {
+    let loss = if role == "restored" {
+        "does not have the data of the backup (it has a lower revision, or a different history), \
+         and a retry does not load them again, so undo the move and start a new one; this step \
+         never writes to the original etcd"
+    } else {
+        "does not have the data of the backup: its revision is lower than that of the backup, or \
+         it has a different history"
+    };
+    match problem.or_else(|| has_lost.then_some(loss)) {
         Some(problem) => Err(BackupError::OtherHistory { role, problem }),
         None => Ok(()),
     }

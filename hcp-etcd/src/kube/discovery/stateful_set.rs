@@ -131,7 +131,10 @@ impl HostedEtcd {
             Ok(declared) => declared,
             Err(problem) => etcd.ask_pods(guesses).await.map_err(|why| {
                 let page = ManualPage("LAYOUTS");
-                unsuitable(format!("{problem}, and {why}; if no member can start, follow \"Restore by hand\" in {page}"))
+                unsuitable(format!(
+                    "{problem}. That needs no fix if the pods can be asked for the members \
+                     instead, but {why}; if no member can start, follow \"Restore by hand\" in {page}"
+                ))
             })?,
         };
         Ok(Self { topology: topology.with_name(format!("{namespace}/{name}")), ..etcd })

@@ -267,7 +267,10 @@ fn script_failure<T>(plan: &SetRestore, pod: &Pod, source: ShellError) -> Attemp
     let node = node_of(pod).unwrap_or_default();
     let pod = pod.name_any();
     if is_lost && plan.journal.phase > RestorePhase::Prepare {
-        return Ok(Err(format!("the pod {pod} on node {node} does not answer\n  {source}")));
+        return Ok(Err(format!(
+            "the helper pod {pod} on node {node} does not answer, and etcd is down meanwhile; check \
+             that node (the restore retries by itself until its time limit)\n  last attempt: {source}"
+        )));
     }
     Err(SetRestoreError::Script { pod, source })
 }

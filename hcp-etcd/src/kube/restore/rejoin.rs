@@ -52,7 +52,9 @@ impl fmt::Display for Rejoin {
             ),
             Self::Unknown { cause } => write!(
                 f,
-                "try a repair, although the layout could not be checked ({cause}); if the repair refuses, {SECOND_RESTORE}"
+                "repair the absent members. It could not be checked now whether this StatefulSet \
+                 can be repaired safely ({cause}), but the repair checks that before it changes \
+                 anything; if the repair refuses, {SECOND_RESTORE}"
             ),
         }
     }

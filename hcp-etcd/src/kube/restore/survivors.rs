@@ -110,7 +110,10 @@ pub(super) async fn survivor_among(
         Ok(Err(RestoreRefusal::Survivor { survivor, .. })) => Some(survivor.member),
         Ok(_) => None,
         Err(error) => {
-            tracing::warn!(target: "hcp_etcd::unchecked", %error, "the member with the highest revision is backed up without comparing its data with the other members");
+            tracing::warn!(target: "hcp_etcd::unchecked", %error, "the last good backup cannot be used to tell which member still has the cluster's \
+                 data, so this program continues with a backup of the member with the highest \
+                 revision; a member that was emptied can have the highest revision, so check the \
+                 new backup's number of keys before you rely on it");
             None
         }
     }

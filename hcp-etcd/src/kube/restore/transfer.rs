@@ -97,10 +97,14 @@ impl SetRestore {
             let mut names = self.journal.run.members.iter().map(|(member, _)| member.as_str());
             let member = names.find(|member| helper::name_of(member) == pod.name_any());
             let member = member.ok_or_else(|| {
-                io::Error::other(
-                    "the name of a helper pod matches none of \
-                    the etcd members that this restore has recorded",
-                )
+                let known: Vec<_> =
+                    self.journal.run.members.iter().map(|(name, _)| name.as_str()).collect();
+                io::Error::other(format!(
+                    "the helper pod {} belongs to none of the members with which this restore \
+                     began ({}); make sure that the StatefulSet has exactly these pods",
+                    pod.name_any(),
+                    known.join(", ")
+                ))
             })?;
             members.push((self.receiver(pod), member));
         }

@@ -181,8 +181,8 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
         let failed =
             |source| RecoveryError::Api { member: member.clone(), step: step.name(), source };
         let outdated = || {
-            let message = "the state of the cluster has changed, so this step is no longer safe; a \
-                running repair makes a new plan by itself";
+            let message = "the request was not sent to any member, because the cluster has changed since \
+                 the plan was made; the repair that tried this step makes a new plan by itself";
             failed(ApiError::new(step.name(), member.clone(), ApiErrorKind::Replan, message))
         };
         let via = healthy_others(diagnosis, member).next().map(|m| m.name.clone());

@@ -348,7 +348,7 @@ impl fmt::Display for HostReplacement {
             "The old data stay in the data directory."
         } else {
             "No old data were found: make sure that etcd uses this data directory. If etcd runs \
-             with --wal-dir, you must name that directory for this replacement too."
+             with --wal-dir, give this replacement the same option, with the same directory."
         })?;
         write!(
             f,

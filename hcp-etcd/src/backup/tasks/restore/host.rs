@@ -360,7 +360,13 @@ impl fmt::Display for HostRestore {
             }
         }
         if self.is_copy {
-            return f.write_str("The original etcd cluster and the backup store stay unchanged. Any old data stay in the data directory.");
+            f.write_str("The original etcd cluster and the backup store stay unchanged. ")?;
+            return f.write_str(if self.has_old_data {
+                "The old data in this data directory are moved to its subdirectory member.old-N, \
+                 so etcd starts with the restored data."
+            } else {
+                "No old data were found in this data directory."
+            });
         }
         f.write_str(if self.has_old_data {
             "All later writes are lost. The old data stay in the data directory."

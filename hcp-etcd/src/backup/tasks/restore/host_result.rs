@@ -81,7 +81,8 @@ impl HostRestored {
         }
         if self.is_copy {
             return f.write_str(
-                "\nAll members are restored, as a copy of the original cluster. Start etcd with \
+                "\nAll members are restored: this copy of the original cluster has only this one \
+                 member, so no other host needs the id of this restore (the run). Start etcd with \
                  this data directory.\nThe store is unchanged. If you back up the copy, give it \
                  another name in the store.",
             );
