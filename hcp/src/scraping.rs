@@ -76,7 +76,10 @@ pub(crate) enum Cause {
     Certificate(String),
     #[error("the pod {0} uses the network of its node, and is not scraped")]
     HostNetwork(String),
-    #[error("no pod with an IP address has the monitor's port")]
+    #[error(
+        "no pod that the monitor selects has both an IP address and the port in the monitor's \
+         spec, so there is no /metrics to read; check that the pods are running"
+    )]
     NoPod,
     #[error(
         "not scraped, because there are far more monitors, endpoints, Services or pods than in a \

@@ -156,7 +156,8 @@ impl fmt::Display for PoolReport {
                 "no longer asks for {wanted}; find out who has changed it, such as Argo CD or Flux"
             ),
             Standing::NoMachines => f.write_str(
-                "was not checked: on the platform None, you add and remove the nodes yourself",
+                "has the requested size in its spec, but its nodes were not checked: on the \
+                 platform None, you add and remove the nodes yourself",
             ),
         }
     }

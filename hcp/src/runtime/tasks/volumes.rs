@@ -63,7 +63,11 @@ fn record(change: &VolumeChange, clusters: &Store<HostedCluster>, recorder: &Rec
     let VolumeChange { volume, namespace, claim, action, .. } = change;
     let (reason, result) = match action {
         VolumeAction::Retained => ("EtcdVolumeRetained", "will outlive its claim"),
-        VolumeAction::SetAside => ("EtcdVolumeSetAside", "has lost its claim, and is kept"),
+        VolumeAction::SetAside => (
+            "EtcdVolumeSetAside",
+            "is kept with its old data after its claim was deleted, as happens when an etcd member \
+             is replaced; the volume needs no action, and is deleted with its cluster",
+        ),
         VolumeAction::Released => ("EtcdVolumeReleased", "is deleted, because its cluster is gone"),
         _ => ("EtcdVolumeChanged", "is changed"),
     };
