@@ -13,7 +13,8 @@ use hcp::runbooks::{RunbookError, Stopped};
 use crate::etcd::replace::{hints_for, replace_command};
 use crate::invocation;
 
-const ACCEPT_LOSS: &str = "to keep the present data instead, run `hcpctl backup accept <CLUSTER>`";
+const ACCEPT_LOSS: &str = "to accept the loss instead, which restores nothing but declares the \
+    data from after the loss correct, run `hcpctl backup accept <CLUSTER>`";
 const NAME_LOG: &str = "to name the directory of the write-ahead log, add --wal-dir DIRECTORY";
 const SAVE_SURVIVOR: &str = "to make a backup of the surviving member, add --save-survivor";
 const IGNORE_SURVIVOR: &str =
@@ -56,7 +57,7 @@ fn resume_hint_for(has_flag: impl Fn(&str) -> bool) -> &'static str {
     } else if has_flag("once") {
         "To resume, repeat the original command"
     } else {
-        "To resume, repeat the original command without --anew, which would start the restore again"
+        "To resume, repeat the original command without --anew, because that flag starts a new restore"
     }
 }
 
@@ -119,7 +120,8 @@ pub(crate) fn of_plain_restore(error: &anyhow::Error) -> Option<Vec<String>> {
     }
     let hint = match backup_error(error)? {
         BackupError::Restore(RestoreError::Minority { .. }) => {
-            "if the other members can never start again, add --others-are-gone"
+            "if the other members can never start again, you need not rename any member: just add \
+             --others-are-gone"
         }
         BackupError::Restore(RestoreError::LogElsewhere { .. }) => NAME_LOG,
         BackupError::Refused(refusal) => return Some(of_refusal(refusal)),
@@ -139,9 +141,14 @@ fn of_loss(loss: &Loss) -> Vec<String> {
         None => ShellCommand::new("").flag("--backup", &earlier.backup),
     };
     vec![
-        format!("to use the newest data from before the loss, {}", with_flags(exact, &["at"])),
         format!(
-            "to go back before the mass deletion, to revision {}, and to drop all later writes, {last_good}",
+            "to do without the keys of the mass deletion, and use the newest data from before the \
+             loss, {}",
+            with_flags(exact, &["at"])
+        ),
+        format!(
+            "to get those keys back, by returning to revision {} and dropping all later writes, \
+             {last_good}",
             earlier.deletion.revision
         ),
         ACCEPT_LOSS.to_owned(),
@@ -196,8 +203,10 @@ fn of_refusal(refusal: &RestoreRefusal) -> Vec<String> {
             let mut hints = vec![SAVE_SURVIVOR.to_owned(), IGNORE_SURVIVOR.to_owned()];
             if *follows_older_restore {
                 let last_good = with_switches("--at last-good --anew", &["at", "backup", "anew"]);
-                hints.push(format!("the last restore left out good data that the store still \
-                    has; if you do not want that restore's outdated data, {last_good}"));
+                hints.push(format!("the previous restore of this etcd left out good data that \
+                    the store still has; if that was a mistake, use neither flag above: to start \
+                    a new restore from the good data, and lose what was written since on top of \
+                    the outdated data, {last_good}"));
             }
             return hints;
         }
@@ -221,7 +230,9 @@ fn of_refusal(refusal: &RestoreRefusal) -> Vec<String> {
             ];
         }
         RestoreRefusal::BranchUnknown { .. } => {
-            "with the id of a backup of the production cluster, run `hcpctl backup accept <CLUSTER> --backup <ID>`"
+            "the two clusters are the original etcd and a copy that was restored beside it; find a \
+             backup of the one that your clients use with `hcpctl backup list <CLUSTER>`, and run \
+             `hcpctl backup accept <CLUSTER> --backup <ID>`"
                 .to_owned()
         }
         RestoreRefusal::IntactSnapshot { .. } => {
@@ -310,7 +321,8 @@ fn hint(action: NextAction) -> Option<String> {
             "to send the backup through the API server, add --delivery api-server"
         }
         NextAction::GiveUpSource => {
-            "to continue the move and lose the new writes on the source, add --give-up-source"
+            "to continue the move with the data that were already copied, and lose any later writes \
+             to this hosted cluster on the source, add --give-up-source"
         }
         NextAction::ExpectNodes => "to expect fewer nodes, add --expect-nodes POOL=NUMBER",
         NextAction::LeaveSilentNodes => {
@@ -328,11 +340,14 @@ fn hint(action: NextAction) -> Option<String> {
             "to name the release image for a single recovered cluster, add --release IMAGE"
         }
         NextAction::CleanUp => {
-            "to remove a twin (a second HostedCluster with the same infraID), \
-             run `hcpctl clean-up <CLUSTER> --context <CONTEXT of the twin> \
+            "to remove a twin (a second HostedCluster with the same infraID), put the twin's own \
+             namespace and name in place of the cluster, and run `hcpctl clean-up <CLUSTER> --context <CONTEXT of the twin> \
              --to-context <CONTEXT of the cluster that stays>`"
         }
-        NextAction::NameSite => "to name the lost management cluster, add --site ID",
+        NextAction::NameSite => {
+            "to name the lost management cluster, add --site ID; each id is listed with its hosted \
+             clusters"
+        }
         NextAction::GiveHub => "to name the MCE or ACM hub cluster, add --hub-context CONTEXT",
         NextAction::GiveRecipients => {
             "to give the public age keys that encrypt the backups, add --recipients-file FILE"

@@ -99,7 +99,16 @@ impl Unpause {
     async fn unpause(&self, client: &Client, target: &Target) -> Result<Answer> {
         let unpaused = unpause(client, target, &self.shared.owner).await?;
         if !unpaused.written.is_empty() {
-            let message = format!("the pause of the owner {} is removed", self.shared.owner);
+            let rest = if unpaused.left.is_empty() {
+                "no other pause is left"
+            } else {
+                "somebody else's pause stays"
+            };
+            let message = format!(
+                "the unpause command has removed the pause that was set under the name {} \
+                 (--owner); {rest}",
+                self.shared.owner
+            );
             events_of(client, target).write(Reason::PauseRemoved, message).await;
         }
         for object in &unpaused.lost {
@@ -113,8 +122,8 @@ impl Unpause {
         } else {
             note(format!(
                 "error: {target} is still paused by somebody else; to end that pause, run this \
-                 command again with --owner set to the name of the pause's holder, or remove \
-                 spec.pausedUntil if it was set by hand"
+                 command again with --owner set to the holder that is named below; a pause that \
+                 was set by hand has no holder, and ends when you remove spec.pausedUntil"
             ));
         }
         let written = unpaused.written.iter().map(|object| format!("released {object}"));
@@ -179,9 +188,16 @@ impl Shared {
 
     fn warn_of_pause(&self, cluster: &Id, owner: &PauseOwner) {
         if *owner != self.owner {
+            // The pause of a restore, move or recovery must not be ended by hand.
+            let remedy = if is_runbook(owner) {
+                String::new()
+            } else {
+                format!("; to end that pause, unpause with --owner {owner}")
+            };
             note(format!(
-                "warning: {cluster} is paused by {owner}, and that pause will stay, \
-                because --owner names a different owner"
+                "warning: {cluster} is paused by {owner}, and that pause will stay, because this \
+                 command runs with --owner {} (the default is hcpctl){remedy}",
+                self.owner
             ));
         }
         if is_runbook(owner) {

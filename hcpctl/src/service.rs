@@ -66,7 +66,10 @@ impl Service {
             self.stop.cancel();
             tokio::select! {
                 () = sleep(STOP_LIMIT) => {
-                    tracing::warn!("running work is abandoned, because it has not ended within the shutdown timeout");
+                    tracing::warn!(
+                        "exiting although a task, such as a backup, a repair or a scrape, has not \
+                         ended within {STOP_LIMIT:?}; the next start resumes unfinished work by itself"
+                    );
                     Ok(Exit::Done)
                 }
                 () = terminations.next() => Err(Exit::Interrupted

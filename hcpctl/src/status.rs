@@ -166,8 +166,9 @@ fn of_dump(files: &DumpFiles, lists_gaps: bool, output: Output) -> Result<Exit> 
     let mut gaps = fleet.clusters.iter().flat_map(|cluster| &cluster.not_checked);
     if gaps.any(|gap| gap.part == Part::Deadlines) {
         note(
-            "hint: whether work is overdue could not be checked; if the files do not say when \
-             they were collected, give that time with --at TIME, or --at now",
+            "hint: could not check whether an unfinished change, such as an upgrade or a node \
+             rollout, is taking too long; if the files do not say when they were collected, give \
+             that time with --at TIME, or --at now",
         );
     }
 

@@ -260,14 +260,20 @@ async fn newest(store: &BackupStore, cluster: &str) -> Result<Option<Backup>> {
     }
     let spans = store.recorded(cluster, &listing.backups).await?.spans;
     if let Some(span) = spans.first().filter(|span| span.last_revision > backup.revision) {
+        // `backup diff` has no --at, and --presign conflicts with it.
+        let remedy = if crate::invocation::has_any(&["from", "presign"]) {
+            let fold = ShellCommand::new("hcpctl backup fold").arg(cluster).words("--at latest");
+            format!("first save them as a new backup with `{fold}`")
+        } else {
+            "add --at latest".to_owned()
+        };
         note(format!(
             "note: this command uses the backup {}, which ends at etcd revision {}; continuous \
-             backup has recorded later writes, up to revision {}; to include those writes, add \
-             --at latest (if this command has --at), or first save them as a new backup with `{}`",
+             backup has recorded later writes, up to revision {}; to include those writes, \
+             {remedy}",
             backup.id(),
             backup.revision,
-            span.last_revision,
-            ShellCommand::new("hcpctl backup fold").arg(cluster).words("--at latest")
+            span.last_revision
         ));
     }
     Ok(Some(backup.clone()))

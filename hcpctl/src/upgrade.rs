@@ -162,9 +162,14 @@ impl Run {
                 note(format!("warning: {warning}"));
             }
             if let Err(why) = alerts.check().await {
+                let hint = if why.to_string().contains("give a token") {
+                    "\n  hint: to give the token, add --prometheus-token-file FILE"
+                } else {
+                    ""
+                };
                 note(format!(
                     "warning: hcpctl begins no upgrade step while the alert check fails, \
-                    and the check fails now, because {why}"
+                    and the check fails now, because {why}{hint}"
                 ));
             }
             upgrader = upgrader.with_gate(move || {

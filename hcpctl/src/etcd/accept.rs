@@ -39,7 +39,7 @@ impl Accept {
         }
         if diagnosis.is_unverified() {
             let problem = "the health of etcd could not be fully verified, so it is unknown whether there is \
-                anything to accept";
+                anything to accept; fix the cause that is shown below, and run this command again";
             return Err(Exit::Failed.because(format!("{problem}\n{diagnosis}")));
         }
         let Some(id) = diagnosis.cluster_id.filter(|_| diagnosis.is_quorum_proved()) else {
@@ -66,15 +66,25 @@ impl Accept {
         let still_serves =
             |name| now.member(name).is_some_and(|member| member.answers_as.is_some());
         if now.cluster_id != Some(id) || members(&now, true) != kept {
-            let hint = if given_up.iter().copied().any(still_serves) {
-                "a member that the plan lists for replacement still answers; stop the members \
-                 whose data you want to discard, and run this command again"
+            let change = if now.cluster_id == Some(id) {
+                "the set of healthy members"
             } else {
-                "run this command again"
+                "the cluster ID"
+            };
+            let answering: Vec<_> =
+                given_up.iter().copied().filter(|name| still_serves(*name)).collect();
+            let hint = if answering.is_empty() {
+                String::new()
+            } else {
+                format!(
+                    "\n  hint: the old plan would have replaced members that now answer ({}); if \
+                     you still want to discard their data, stop them first",
+                    list(&answering)
+                )
             };
             return Err(Exit::Refused.because(format!(
-                "nothing was accepted, because the cluster ID or the healthy \
-                    members have changed since the plan was shown; {hint}"
+                "nothing was accepted, because {change} has changed since the plan was shown; run \
+                 this command again to see a new plan{hint}"
             )));
         }
         let accepted = Box::pin(executor.accept_cluster()).await?;

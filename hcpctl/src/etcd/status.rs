@@ -127,7 +127,7 @@ async fn unsupervised(client: &Client, subject: &Subject) -> Result<Answer> {
 /// Returns the next step for each failed member, or for a lost quorum, each after a line break.
 fn on_hosts(client: &Client, diagnosis: &Diagnosis) -> String {
     if diagnosis.cluster == ClusterState::QuorumLost {
-        return "\nnext, if too few members can start with their data: stop etcd on all hosts, and on each host run `hcpctl etcd restore <NAME in the store> --member <NAME> --data-dir <DIRECTORY>`".to_owned();
+        return "\nnext, if too few members can start with their data: stop etcd on all hosts, and on each host run `hcpctl etcd restore <NAME in the store> --member <NAME> --data-dir <DIRECTORY>`\n  hint: the first name is the one under which this etcd's backups were taken; --member takes the name of that host's etcd member".to_owned();
     }
     // The caller's own endpoint may be `localhost`, which is another member on the failed host.
     let mut serving = Vec::new();

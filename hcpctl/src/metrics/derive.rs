@@ -44,6 +44,12 @@ impl Derive {
         output.document(text, &Answer { result: &set, live: &live })?;
         note(&set);
         live.unfetched.iter().for_each(note);
+        if !live.unfetched.is_empty() {
+            note(
+                "the printed rules are derived without the metrics that were not fetched; for \
+                 complete rules, fix the causes above, and run this command again",
+            );
+        }
         match (place, &live.metrics_set) {
             (Some(_), _) => note(format!(
                 "{}\nadd the printed rules after the job's existing metric relabeling rules, and \

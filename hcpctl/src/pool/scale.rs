@@ -133,9 +133,16 @@ async fn wait(
         return Ok(Exit::Done);
     }
     events.stopped("the wait for the node pools").await;
+    let is_pending = report
+        .pools
+        .iter()
+        .any(|pool| matches!(pool.standing, Standing::UnderWay { .. } | Standing::Unread { .. }));
     let remedy = if report.pools.iter().any(|pool| pool.standing == Standing::Overruled) {
         "if a GitOps tool has reverted the size, change the size in that tool's source repository, \
          because running this command again would replace the nodes again"
+    } else if !is_pending {
+        "waiting does not help, because hcpctl cannot check the nodes on the platform None; check \
+         them yourself"
     } else {
         "hcpctl has stopped waiting, but has not cancelled the scaling; to keep waiting, run the \
          command again"

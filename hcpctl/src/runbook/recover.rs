@@ -161,6 +161,13 @@ fn show_ends(ends: &BTreeMap<String, RunStatus>, output: Output) -> Result<Exit>
     };
     let reports = ends.iter().map(|(cluster, status)| match &status.recovered {
         Some(recovered) => format!("{cluster}: {recovered}"),
+        None if status.reasons.iter().any(|it| it.next.contains(&NextAction::LeaveSilentNodes)) => {
+            format!(
+                "{cluster} is NOT recovered: {}\n  hint: to continue without the missing nodes, \
+                 name {cluster} in place of --all, and add --leave-silent-nodes",
+                status.message
+            )
+        }
         None => format!("{cluster} is NOT recovered: {}", status.message),
     });
     let good = ends.values().filter(has_succeeded).count();
@@ -168,7 +175,8 @@ fn show_ends(ends: &BTreeMap<String, RunStatus>, output: Output) -> Result<Exit>
         0 => "all clusters already run on this management cluster".to_owned(),
         all if all == good => format!("{good} of {all} clusters are recovered"),
         all => format!(
-            "{good} of {all} clusters are recovered; repeat the command, or recover the others by name"
+            "{good} of {all} clusters are recovered; for the others, fix the causes above, then \
+             repeat the command or recover them by name"
         ),
     };
     output.either(lines(reports.chain([sum])), ends)?;
