@@ -155,8 +155,8 @@ crate::rules! {
             components: String,
         } = "skew-components-unseen",
             "these components were not seen, and so not checked: {components}",
-            "give the output of `kubectl version` and of `kubectl -n kube-system get pods -o json`, \
-             and compare by hand the components that run elsewhere";
+            "compare their versions by hand, or run the check on files with the output of \
+             `kubectl version` and of `kubectl -n kube-system get pods -o json`";
         /// The input has two minor versions for one component, so nothing was compared.
         InputConflict {
             /// The component, with its name.
