@@ -103,7 +103,8 @@ impl Http {
             warn!(
                 host = server.host(),
                 ?patience,
-                "a connection to the backup store transfers no data"
+                "a connection to the backup store has transferred no data for the time shown, and \
+                 is dropped; the request is retried automatically a few times"
             );
             // A firewall that has forgotten this connection has forgotten the idle ones, too.
             *client() = pool(&connections.connector);

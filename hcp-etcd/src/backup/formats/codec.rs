@@ -41,7 +41,9 @@ impl Codec {
     pub(in crate::backup) fn for_attachments(&self) -> Result<Encoding, BackupError> {
         let encoding = Encoding { zstd: false, age_recipients: self.public_keys() };
         let remedy = if cfg!(feature = "age") {
-            "configure age recipients (public keys) for this backup store"
+            "an attachment is the file beside the etcd snapshot that holds the cluster's \
+            Kubernetes objects and secrets, so configure age recipients (public keys) for this \
+            backup store"
         } else {
             "build this program with the feature `age`, and configure age recipients (public keys) \
              for this backup store"

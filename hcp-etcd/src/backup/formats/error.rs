@@ -28,6 +28,8 @@ pub(in crate::backup) const NO_RECIPIENTS: &str = "attachments are stored only e
 pub(in crate::backup) const NO_SIGNING_KEY: &str = "a new backup would have no trusted signature";
 /// The end of the problem of a drill that cannot start etcd.
 pub(in crate::backup) const NO_ETCD: &str = "install etcd, or name the directory of its programs";
+/// The beginning of the problem of a damaged record. Another backup is no remedy for it.
+pub(in crate::backup) const BOOKKEEPING: &str = "(a bookkeeping file without backup data)";
 
 /// An error of a backup, a restore or a drill.
 #[non_exhaustive]
@@ -59,10 +61,7 @@ pub enum BackupError {
     #[error(transparent)]
     Snapshot(#[from] ApiError),
     /// An object differs from what was written.
-    #[error(
-        "{object} {problem}; if storing a backup failed with this error, try again; if using or \
-         verifying a backup failed with it, use another backup, or take a new one"
-    )]
+    #[error("{object} {problem}{}", damage_remedy(object, problem))]
     Damaged {
         /// The object.
         object: String,
@@ -70,7 +69,9 @@ pub enum BackupError {
         problem: String,
     },
     /// A manifest cannot be used.
-    #[error("{object} {problem}; move it elsewhere together with its snapshot, and try again")]
+    #[error("{object} {problem}; this backup cannot be used; move it elsewhere together with its \
+        snapshot (the file whose name begins with the same time), and try again without that \
+        backup")]
     Manifest {
         /// The manifest.
         object: String,
@@ -192,7 +193,9 @@ pub enum BackupError {
     },
     /// An etcd does not have the history of a backup, so no tail is sent.
     #[error(
-        "the {role} etcd {problem}; this attempt copied no writes from the original etcd to the restored etcd"
+        "the {role} etcd {problem}; this attempt copied no writes from the original etcd to the \
+         restored etcd; check that you named the right etcd as the {role} one, and the backup that \
+         was restored"
     )]
     #[non_exhaustive]
     OtherHistory {
@@ -202,8 +205,9 @@ pub enum BackupError {
         problem: &'static str,
     },
     /// A time stands for two states, because the clock of the recorder has stepped back.
-    #[error("{time} occurred twice, because the system clock stepped back during the continuous backup; name a \
-        revision instead of a time{}", nearest(*proved_before, *proved_after))]
+    #[error("{time} occurred twice, because the system clock stepped back during the continuous backup; give \
+        another time, or an etcd revision number in its \
+        place{}", nearest(*proved_before, *proved_after))]
     #[non_exhaustive]
     RepeatedTime {
         /// The time.
@@ -214,7 +218,10 @@ pub enum BackupError {
         proved_after: Option<Timestamp>,
     },
     /// Two recordings under one name have different data for the same time.
-    #[error("{} and {} have different data for the same time, so two clusters have one name, or a system clock was wrong; move the wrong cluster's folder out of the store", folders[0].escape_debug(), folders[1].escape_debug())]
+    #[error("{} and {} have different data for the same time, so two clusters have one name, or a \
+        system clock was wrong; each folder's name has the start of its recording, and then its \
+        etcd cluster ID; move the folder whose data you do not want out of the \
+        store", folders[0].escape_debug(), folders[1].escape_debug())]
     #[non_exhaustive]
     TwoClusters {
         /// The folders of their segments.
@@ -253,6 +260,8 @@ impl From<RestoreRefusal> for BackupError {
 fn store_remedy(action: &str, reason: &str) -> &'static str {
     if reason == MERGED {
         "try again"
+    } else if reason.contains("update `hcp-etcd`") {
+        "then try again"
     } else if reason.ends_with(DENIED) && reason.contains("LocalFileSystem") {
         "check the owner and mode of the backup store's directory"
     } else if reason.ends_with(LASTING) && reason.contains("(os error ") {
@@ -269,7 +278,26 @@ fn store_remedy(action: &str, reason: &str) -> &'static str {
     }
 }
 
+fn damage_remedy(object: &str, problem: &str) -> &'static str {
+    // A second clause is the problem's own next step.
+    if problem.starts_with(BOOKKEEPING) || problem.contains("; ") {
+        ""
+    } else if object.contains("/changes/") {
+        "; use a point in time before these recorded changes, or a backup taken after them"
+    } else {
+        "; use another backup, or take a new one"
+    }
+}
+
 impl BackupError {
+    /// Returns the text without the remedy for damage, for a log line that says what happens next.
+    pub(in crate::backup) fn without_damage_remedy(&self) -> String {
+        match self {
+            Self::Damaged { object, problem } => format!("{object} {problem}"),
+            other => other.to_string(),
+        }
+    }
+
     /// Returns `true` if the same call can succeed later.
     #[must_use]
     pub fn is_retryable(&self) -> bool {

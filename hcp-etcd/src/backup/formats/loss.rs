@@ -95,13 +95,16 @@ impl fmt::Display for Loss {
         let Self { last_good, time, revision, .. } = self;
         write!(
             f,
-            "etcd has lost data after {time:.3}, when it had revision {revision}; the last good backup is {}",
+            "etcd has lost data after {time:.3}, when it had revision {revision}; the last {} is \
+             {}",
+            if self.earlier_deletion.is_some() { "backup before that loss" } else { "good backup" },
             last_good.escape_debug()
         )?;
         if let Some(EarlierDeletion { deletion, .. }) = self.earlier_deletion.as_deref() {
             write!(
                 f,
-                "; before that loss, a mass deletion has removed most of the {} keys, after revision {}",
+                "; that backup already lacks most of the {} keys, which a separate, earlier mass \
+                 deletion removed after revision {}",
                 deletion.keys, deletion.revision
             )?;
         } else if self.is_recorded {

@@ -27,6 +27,10 @@ use crate::backup::BackupError;
 const FORMAT: u32 = 2;
 /// The format of a plain snapshot without additions. Every version reads it.
 pub(in crate::backup) const PLAIN_FORMAT: u32 = 1;
+/// The remedy for a backup that needs an encryption key which is not known to be saved.
+pub(in crate::backup) const SAVE_KEY: &str = "copy the key to a safe place outside the backup \
+    store, then add its name to the backup store's setting `saved_keys`, so that later backups \
+    count as complete";
 /// The form of a time in a name.
 pub(in crate::backup) const STEM: &str = "%Y%m%dT%H%M%S%.3fZ";
 /// The extensions of an attachment's file.
@@ -409,9 +413,10 @@ impl fmt::Display for Backup {
         {
             write!(
                 f,
-                "\n  note: not proved to continue the backup {}, so this backup may lack writes from \
-                 that earlier backup; too little of etcd's revision history is left to compare the \
-                 two backups",
+                "\n  note: not proved to continue the backup {}, because too little of etcd's \
+                 revision history is left to compare the two; this matters only if etcd was reset \
+                 or rolled back between them, and then this backup lacks writes that the earlier \
+                 one has",
                 after.escape_debug()
             )?;
         }
@@ -422,9 +427,6 @@ impl fmt::Display for Backup {
         self.unsaved_keys.iter().try_for_each(|key| {
             write!(f, " {} ({})", key.name.escape_debug(), key.provider.escape_debug())
         })?;
-        f.write_str(
-            "; copy the key to a safe place outside the backup store, then tell the program that \
-             takes the backups that this key is saved, so that later backups count as complete",
-        )
+        write!(f, "; {SAVE_KEY}")
     }
 }

@@ -127,8 +127,8 @@ impl fmt::Display for Unusable {
             Self::TwoClusters(path) => (
                 path,
                 "was recorded at the same time as another cluster with the same name in the \
-                 store; find out which folder of recorded changes is from the wrong cluster, and \
-                 move that folder out of the store",
+                 store; each such folder gets this warning, and its name has the etcd cluster ID \
+                 after the time; move the folders whose ID is not your etcd's out of the store",
             ),
             Self::Unreadable(path) => (
                 path,
@@ -179,8 +179,8 @@ impl Folded {
         let foreign = self.foreign_bases.iter().map(|id| unused(id, "has ANOTHER HISTORY"));
         let seams = self.unproved_seams.iter().flatten().map(ToString::to_string);
         let old = "an older version of this program has built this point-in-time backup without \
-            checking that all its data come from the same etcd history; build the point-in-time \
-            backup again with this version";
+            checking that all its data come from the same etcd history; to get that check, build \
+            it again with this version (`backup fold`), at the same revision";
         let old = self.unproved_seams.is_none().then(|| old.to_owned());
         damaged.chain(foreign).chain(seams).chain(old).collect()
     }
@@ -220,7 +220,9 @@ impl fmt::Display for Span {
             "recorded from {from:.3} to {until:.3}: revisions {first_revision} to {last_revision}"
         )?;
         if self.breaks_off {
-            f.write_str("; the next segment is MISSING (a segment is a file of recorded changes)")?;
+            f.write_str("; later changes were recorded, but cannot be restored without a later \
+                backup, because the next segment is MISSING (a segment is a file of recorded \
+                changes)")?;
         }
         Ok(())
     }

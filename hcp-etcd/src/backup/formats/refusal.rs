@@ -30,8 +30,10 @@ pub enum RestoreRefusal {
     #[error(
         "{survivor}, and the backup store ends at revision {revision}; back up the surviving \
          member and restore that backup, or choose to ignore its newer data{}",
-        if *is_proved { "" } else { "; that member's data MAY LACK writes that the store has, so compare the numbers \
-            of keys in the member's data and in the backup before you choose" }
+        if *is_proved { "" } else { "; only its revision says that it is newer: if it lost data \
+            and then took new writes, it MAY LACK writes that the store has; so back it up first, \
+            and compare the numbers of keys in the list of backups; far fewer keys point to such a \
+            loss" }
     )]
     #[non_exhaustive]
     Survivor {
@@ -174,8 +176,10 @@ pub enum RestoreRefusal {
         copy_time: Timestamp,
     },
     /// The record of the accepted branch is damaged, has no trusted signature, or has a newer format.
-    #[error("{} says which of two etcd clusters is the production cluster, but cannot be read; declare again \
-        which cluster is production by accepting one of its backups, or choose a backup by its \
+    #[error("{} cannot be read; two etcd clusters (such as an original and a restored copy) were \
+        backed up under this name, and that file says which is production; declare it again by \
+        accepting a backup that you know is from production, such as one that you take \
+        now, or choose a backup by its \
         id", record.escape_debug())]
     #[non_exhaustive]
     BranchUnknown {
@@ -183,7 +187,9 @@ pub enum RestoreRefusal {
         record: String,
     },
     /// The snapshot of a flawed entry may have the newest data that exist.
-    #[error("the snapshot {} may be intact, so nothing was deleted; import that file first, or confirm that you want to delete the snapshot", snapshot.escape_debug())]
+    #[error("the snapshot {} may be intact, and may hold data that no other backup has, so nothing \
+        was deleted; its backup is unusable as it is; import that file to make a usable backup of \
+        it, or confirm that you want to delete it", snapshot.escape_debug())]
     #[non_exhaustive]
     IntactSnapshot {
         /// The path of the snapshot in the store.
@@ -191,7 +197,8 @@ pub enum RestoreRefusal {
     },
     /// No old data show under which user etcd runs.
     #[error("cannot tell which user runs etcd, because {} has no old data to take the owner from; \
-        give etcd's user id and group id as the owner of the restored files, even if etcd runs as root", data_dir.display())]
+        give the user that runs etcd as the owner of the restored \
+        files, even if etcd runs as root", data_dir.display())]
     #[non_exhaustive]
     UnknownOwner {
         /// The data directory.

@@ -45,7 +45,9 @@ impl Signatures {
         {
             tracing::warn!(
                 target: "hcp_etcd::unchecked",
-                "the store has signed backups, but no signature is checked; configure the trusted keys"
+                "the store has signed backups, but no signature is checked; to check them, give \
+                 the file with the signers' public minisign keys in the backup store's setting \
+                 `trusted_keys_file`"
             );
         }
     }

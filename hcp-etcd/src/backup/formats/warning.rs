@@ -142,9 +142,15 @@ impl fmt::Display for Divergence {
                 "those writes belong to a history that has diverged from the data chosen for the \
                  restore, for example because etcd lost data and then accepted new writes"
             }
-            Self::MassDeletion => "those writes are from after a mass deletion",
-            Self::Restore => "those writes are from after another restore",
-            Self::Unproved => "it is not proved that those writes were made on top of the data chosen for the restore",
+            Self::MassDeletion => "those writes were made after most keys were deleted at once, \
+                and this restore goes back to before that deletion; go on only if you want to undo \
+                it",
+            Self::Restore => "those writes were made after an earlier restore of this etcd, and do \
+                not build on the data chosen now; if you need them, stop, and restore data that \
+                has them",
+            Self::Unproved => "they may be later writes of this etcd, or come from a diverged \
+                history, and the store cannot tell which; if you know that they are the right \
+                data, restore them instead",
         })
     }
 }
@@ -169,7 +175,9 @@ impl fmt::Display for DataWarning {
             ),
             Self::RestoredDataGone { began } => write!(
                 f,
-                "the backup store no longer has the data of the restore at {began:.0}, so the chosen data are from before that restore"
+                "the backup store has neither the backup that the earlier restore at {began:.0} \
+                 used, nor any backup taken since; this restore therefore uses other data from \
+                 before that time, and lacks all writes since"
             ),
             Self::LastGoodNotStored { revision } => write!(
                 f,
@@ -179,9 +187,10 @@ impl fmt::Display for DataWarning {
             ),
             Self::Unproved { backup } => write!(
                 f,
-                "the chosen data may lack writes from backup {}, because it is not proved \
-                 that the chosen data continue the history of that backup; if etcd has lost data \
-                 since that backup, restore that backup instead",
+                "the chosen data may lack writes from backup {}, which is older, because the data \
+                 that this restore uses are not proved to build on it; restore that older backup \
+                 instead only if etcd was wiped or rolled back between the two, and then kept \
+                 running",
                 backup.escape_debug()
             ),
             Self::OtherData { holder, revision, cause } => write!(
@@ -225,7 +234,8 @@ impl fmt::Display for DataWarning {
                 f,
                 "the member to restore has the peer URL {peer_url}, which does not point to an \
                  address of this host, so the members may never find each other; if the addresses \
-                 are new, list all members with their new peer URLs"
+                 are new, give all members with their new peer URLs as the initial cluster \
+                 (NAME=PEER-URL,…)"
             ),
             Self::PeerUrlsDropped { peer_urls } => write!(
                 f,
@@ -241,7 +251,8 @@ impl fmt::Display for DataWarning {
                 f,
                 "this backup is from a DIFFERENT etcd cluster, with the members {}; unless you are \
                  moving that etcd here, check that you gave the right cluster name in the backup \
-                 store, or restore the backup as a copy (a separate second cluster)",
+                 store, or restore the backup with the option `copy`, which makes a separate \
+                 second cluster, and leaves the backup store unchanged",
                 peer_urls.join(", ").escape_debug()
             ),
             Self::NotCompared { holder, problem } => write!(

@@ -103,6 +103,9 @@ impl Branches {
 
 impl fmt::Display for Branches {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if !self.list.is_empty() {
+            writeln!(f, "the backups by branch (a data loss or a restore begins a new branch):")?;
+        }
         for (index, Branch { cause, source, times }) in self.list.iter().enumerate().rev() {
             write!(f, "branch {}", index + 1)?;
             match (cause, source) {
@@ -127,19 +130,23 @@ impl fmt::Display for Branches {
             let newest = newest.escape_debug();
             writeln!(
                 f,
-                "a restored copy of this etcd, at other addresses, also has backups here, which no restore chooses by default; the newest of them is {newest}"
+                "a restored copy of this etcd, at other addresses, also has backups here, which \
+                 are not counted above, and which no \
+                 restore chooses by default; the newest of them is {newest}"
             )?;
         }
         if let Some(state) = &self.before_loss {
             writeln!(
                 f,
-                "many keys were deleted at once, and etcd has lost data again later; the newest data from \
-                 between these two events, without the deleted keys, is {state}"
+                "many keys were deleted at once, and etcd has lost data again later; the newest \
+                 data from before that loss, which lack the deleted keys, are in {state}; \
+                 `last-good` goes back to before the deletion"
             )?;
         }
         match &self.latest {
             Some(state) => write!(f, "a restore of `latest` chooses {state}")?,
-            None => f.write_str("a restore of `latest` is refused")?,
+            None => f.write_str("a restore of `latest` is refused, because the newest data may be \
+                incomplete or wrong; to restore a backup anyway, choose it by its id")?,
         }
         match self.last_good.as_ref().filter(|_| self.last_good != self.latest) {
             Some(state) => write!(f, "\na restore of `last-good` chooses {state}"),

@@ -42,7 +42,8 @@ impl BackupStore {
     ) -> Result<Changes<K>, BackupError> {
         if catalog.chains.is_empty() {
             return Err(not_recorded(
-                "no change is recorded for this cluster; start a continuous backup",
+                "no change is recorded for this cluster; start a continuous backup \
+                 (`backup record`)",
                 None,
             ));
         }

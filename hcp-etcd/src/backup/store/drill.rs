@@ -81,9 +81,12 @@ impl BackupStore {
         let began = Instant::now();
         let scratch = self.scratch()?;
         if SocketAddr::from_pathname(scratch.path().join(SOCKET)).is_err() {
-            let problem = "the path of the scratch directory is too long for the Unix socket of the test etcd \
-                 that a drill (test restore) starts; choose a scratch directory with a shorter path";
-            return Err(BackupError::Config(problem.to_owned()));
+            return Err(BackupError::Config(format!(
+                "the path of the scratch directory {} is too long for the Unix socket of the test \
+                 etcd that a drill (test restore) starts; give a shorter path in the backup \
+                 store's setting `scratch_directory`",
+                self.scratch.display()
+            )));
         }
         let member = RestoreMember::new("drill", PEER, scratch.path().join("data"));
         let member = member.map_err(RestoreError::from)?;
@@ -276,7 +279,9 @@ impl fmt::Display for Drill {
         let mut kinds: Vec<_> = alarms.iter().map(|alarm| alarm.kind.to_string()).collect();
         kinds.sort();
         kinds.dedup();
-        kinds.iter().try_for_each(|kind| write!(f, "\n  ALARM {kind}: after a restore, etcd refuses writes until `etcdctl alarm disarm`"))
+        kinds.iter().try_for_each(|kind| write!(f, "\n  ALARM {kind}: the backup has this alarm, \
+            which the drill cleared in its test etcd; after a real restore, etcd refuses writes \
+            until `etcdctl alarm disarm`"))
     }
 }
 

@@ -230,8 +230,9 @@ impl BackupStore {
             self.signer.as_ref().ok_or_else(|| refused("only S3 stores support presigned URLs"))?;
         if self.unstored_backup(&backup.cluster).is_some_and(|fold| fold.file == backup.file) {
             return Err(refused(
-                "a point-in-time backup that was built locally is not in the store, so it has no \
-                 presigned URL",
+                "a point-in-time backup that was built only in a temporary file is not in the \
+                 store, so it has no presigned URL; store it with `BackupStore::fold`, and use \
+                 that backup",
             ));
         } else if valid > URL_LIFE {
             return Err(refused("a presigned URL can be valid for at most 7 days"));
@@ -255,7 +256,10 @@ impl BackupStore {
         let refused = |problem: &str| Err(BackupError::Config(problem.to_owned()));
         if !backup.is_plain() {
             return refused(
-                "HyperShift cannot read a compressed or encrypted backup; export the backup, and import it into a backup store without compression and encryption",
+                "HyperShift cannot read a compressed or encrypted backup; export the backup to a \
+                 local file instead of a URL, import that file into an S3 backup store without \
+                 setting compression (off by default) or encryption, and presign the imported \
+                 backup",
             );
         }
         let url = self.presigned_url(backup, valid).await?;

@@ -106,7 +106,9 @@ impl BackupStore {
         for earlier in same {
             match Box::pin(self.check(earlier)).await {
                 Err(error @ BackupError::Damaged { .. }) => {
-                    warn!(%error, "a stored point-in-time backup is damaged, and is not reused");
+                    warn!(error = %error.without_damage_remedy(),
+                        "a stored point-in-time backup is damaged, so a new one is now built \
+                         automatically for the same revision");
                 }
                 checked => return checked.map(|_| earlier.clone()),
             }
@@ -270,7 +272,9 @@ impl BackupStore {
                 Err(error @ BackupError::Damaged { .. }) => (&mut damaged_bases, error),
                 Err(error) => return Err(error),
             };
-            warn!(%error, "this backup cannot be the base for point-in-time recovery");
+            warn!(error = %error.without_damage_remedy(),
+                "point-in-time recovery skips this backup as its starting point, and tries another \
+                 one by itself, if there is one");
             unused.push(base.id().to_owned());
             problem = Some(error);
         }

@@ -151,8 +151,10 @@ impl BackupStore {
             Continuity::No => "do NOT continue",
             Continuity::Unknown => "are not proved to continue",
         };
-        warn!(target: "hcp_etcd::unchecked", "the imported data have a higher revision, but {relation} the history of the backup {}; \
-            the imported data may lack keys that this backup has", good.id().escape_debug());
+        warn!(target: "hcp_etcd::unchecked", "the import goes on, but its data {relation} the \
+            history of the backup {}, although their revision is higher; they may lack keys that \
+            this backup has, so compare the two before you restore the \
+            import", good.id().escape_debug());
         Ok(())
     }
 

@@ -81,7 +81,8 @@ impl BackupStore {
         let read = self.record(path, files).await;
         read.inspect_err(|error| {
             warn!(%error, "the file in the backup store that records which data you \
-                declared as production data with `backup accept` is unusable");
+                declared as production data with `backup accept` is unusable, so that decision \
+                does not count; if this warning repeats, repeat that command");
         })
     }
 

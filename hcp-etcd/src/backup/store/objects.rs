@@ -57,7 +57,8 @@ impl BackupStore {
             // The manifest may still arrive. So the snapshot stays, and `prune` decides tomorrow.
             (_, Err(error)) | (Err(error), _) => Err(error),
             (Ok(None), Ok(_)) => {
-                let problem = "is missing, though the store has confirmed the upload".to_owned();
+                let problem = "is missing, though the store has confirmed the upload; try \
+                    again".to_owned();
                 Err(BackupError::Damaged { object: path.to_string(), problem })
             }
         }
@@ -72,7 +73,7 @@ impl BackupStore {
             return Ok(());
         }
         let problem = "was uploaded, but the backup store returns different content or none \
-            when it is read back"
+            when it is read back; try again"
             .to_owned();
         Err(BackupError::Damaged { object: path.to_string(), problem })
     }

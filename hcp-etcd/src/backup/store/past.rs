@@ -78,9 +78,10 @@ impl BackupStore {
             }
             // A recorder may have merged the file since the listing.
             Err(error) => {
-                warn!(%error, "the newest file of the continuous backup cannot be read, so the check for lost data \
+                warn!(error = %error.without_damage_remedy(),
+                    "the newest file of the continuous backup cannot be read, so the check for lost data \
                     compares the new backup only with the last backup, and not with the last \
-                    recorded writes");
+                    recorded writes; the new backup goes on");
             }
         }
     }

@@ -273,16 +273,21 @@ impl BackupStore {
                 && Some(attached) != history.first()
                 && let Err(error) = self.verify(attached).await
             {
-                warn!(%error, "older backups with attachments (such as the cluster's Kubernetes objects) are kept, because the newest backup with an attachment could not be verified");
+                warn!(error = %error.without_damage_remedy(),
+                    "older backups with attachments (such as the cluster's Kubernetes objects) are kept, because the newest backup with \
+                     an attachment could not be verified; they are deleted once a newer backup \
+                     with an attachment passes verification");
                 old.retain(|backup| !backup.has_attachment());
             }
             match verified {
                 Ok(()) => replaced.extend(old),
                 Err(error) if age == 0 => return Err(error),
                 Err(error) => {
-                    warn!(%error, "expired backups from before a break in etcd's history, such as \
+                    warn!(error = %error.without_damage_remedy(),
+                        "expired backups from before a break in etcd's history, such as \
                         a data loss, a mass deletion or a restore, are not deleted, because the \
-                        last backup before that break could not be verified");
+                        last backup before that break could not be verified; they stay until that \
+                        backup passes verification, or you delete it");
                 }
             }
         }

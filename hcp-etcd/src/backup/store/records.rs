@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::BackupStore;
 use crate::backup::BackupError;
-use crate::backup::formats::error::damaged;
+use crate::backup::formats::error::{BOOKKEEPING, damaged};
 
 const FORMAT: u32 = 1;
 
@@ -51,11 +51,9 @@ impl BackupStore {
     async fn read_record_back<T: DeserializeOwned>(&self, path: &Path) -> Result<T, BackupError> {
         let stored = self.record(path, &[]).await?;
         stored.ok_or_else(|| {
-            damaged(
-                path,
-                "(a bookkeeping file without backup data) is missing, \
-            though the store has confirmed the upload",
-            )
+            let problem = "is missing, though the store has confirmed the upload; check that \
+                nothing else deletes files in the backup store, and try again";
+            damaged(path, &format!("{BOOKKEEPING} {problem}"))
         })
     }
 
@@ -69,22 +67,15 @@ impl BackupStore {
         let mut lines = bytes.splitn(2, |byte| *byte == b'\n');
         let [json, signature] = [(); 2].map(|()| lines.next().unwrap_or_default());
         let unreadable = |_| {
-            damaged(
-                path,
-                "(a bookkeeping file without backup data) is \
-            damaged, or was not written by this program",
-            )
+            damaged(path, &format!("{BOOKKEEPING} is damaged, or was not written by this program"))
         };
         let Envelope { format, path: own, record } =
             serde_json::from_slice(json).map_err(unreadable)?;
         if format > FORMAT {
             return Err(BackupError::NewerFormat { object: path.to_string(), format });
         } else if own != path.as_ref() {
-            return Err(damaged(
-                path,
-                "(a bookkeeping file without backup data) is a copy of a file that was written \
-                 to another path",
-            ));
+            let problem = "is a copy of a file that was written to another path";
+            return Err(damaged(path, &format!("{BOOKKEEPING} {problem}")));
         }
         self.signatures.check_lines(path, json, signature)?;
         serde_json::from_value(record).map(Some).map_err(unreadable)

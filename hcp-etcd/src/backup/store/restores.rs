@@ -199,7 +199,9 @@ fn numbers(files: &[ObjectMeta]) -> Vec<u32> {
 }
 
 fn ignore(error: &BackupError) {
-    warn!(target: "hcp_etcd::unchecked", %error, "this file in the backup store, which records a restore, is unusable, and is ignored");
+    warn!(target: "hcp_etcd::unchecked", %error, "this file in the backup store, which records an \
+        earlier or unfinished restore, is unusable; no backup is affected, and this program \
+        continues as if that restore had not happened");
 }
 
 fn run_path(cluster: &str, number: u32) -> Path {

@@ -198,7 +198,9 @@ impl BackupStore {
                 Err(error) if error.is_retryable() => return Err(error),
                 // The span then ends with its last segment.
                 Err(error) => {
-                    warn!(%error, "the last progress record of the continuous backup is unusable, and is ignored");
+                    warn!(%error, "the last progress record of the continuous backup is unusable, \
+                        and is ignored; no action is needed, because all stored changes can still \
+                        be restored");
                 }
             }
         }

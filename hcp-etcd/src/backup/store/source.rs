@@ -69,9 +69,9 @@ pub(in crate::backup) fn source<'a>(
     if disagree && listed < observation.members.len() {
         return Err(format!(
             "members are gone from the etcd member list, so their data cannot be compared; if you \
-             have removed them on purpose, or have used --force-new-cluster, accept the present \
-             state (if a long-running process takes the backups, run `hcpctl backup accept \
-             <CLUSTER>`); otherwise repair those members first\n\
+             have removed them on purpose, or have used --force-new-cluster, leave them out of the \
+             endpoints (for a process that keeps running, run `hcpctl backup accept <CLUSTER>` \
+             instead); otherwise repair those members first\n\
              {diagnosis}"
         ));
     } else if disagree {

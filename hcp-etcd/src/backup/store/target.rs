@@ -234,7 +234,9 @@ impl Search<'_, '_> {
             Cause::NoSpan => self.catalog.no_span(Moment::Time(time)),
             Cause::NotListening { last_good } => not_recorded(
                 format!(
-                    "no continuous backup was running at {time}, so the etcd revision at that time is unknown"
+                    "no continuous backup was running at {time}, so the etcd revision at that time \
+                     is unknown; choose another time, or the last revision recorded before that \
+                     gap (the last good revision)"
                 ),
                 Some(last_good),
             ),

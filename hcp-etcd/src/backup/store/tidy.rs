@@ -35,8 +35,11 @@ impl BackupStore {
                 match self.merge(chain.id.directory(cluster), &chain, &group).await {
                     Err(error @ BackupError::Store { .. }) => return Err(error),
                     Err(error) => {
-                        warn!(%error, "could not merge a group of segments (files of recorded \
-                            changes) into one file; continuing with the other groups");
+                        warn!(error = %error.without_damage_remedy(),
+                            "could not merge a group of segments (files of recorded \
+                            changes) into one file, so they stay as they are; if one is damaged, \
+                            point-in-time recovery stops at it until the next backup, so take a \
+                            backup");
                     }
                     Ok(()) => {}
                 }

@@ -95,7 +95,7 @@ impl BackupStore {
         // If this process was suspended for a day, `prune` may already have deleted its snapshot.
         if after(began, LEFT_OVER / 2) < SystemClock.now() {
             let problem = "was sent too slowly (the upload took more than 12 hours), so the \
-                backup was not completed"
+                backup was not completed; try again"
                 .to_owned();
             return Err(BackupError::Damaged { object: backup.path().to_string(), problem });
         }
@@ -112,7 +112,8 @@ impl BackupStore {
     ) -> Result<(), BackupError> {
         // Without a private key, only this proves that the stored file is made of the verified snapshot.
         if sent.crc != crc {
-            let problem = "differs from the snapshot, because the disk of the scratch directory has corrupted the temporary file";
+            let problem = "differs from the snapshot, because the disk of the scratch directory has \
+                corrupted the temporary file; check that disk, and try again";
             return Err(BackupError::Damaged {
                 object: backup.path().to_string(),
                 problem: problem.to_owned(),

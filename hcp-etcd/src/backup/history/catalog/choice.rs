@@ -116,7 +116,8 @@ impl BackupCatalog {
             .or_else(|| recorded_ranges.into_iter().find(has_same_state));
         let mut found = found.ok_or_else(|| {
  let id = restore_point.backup.id();
- not_recorded(format!("the backup {id} is newer than all recorded changes; choose that backup by its id"), None)
+ not_recorded(format!("the backup {id} is newer than all recorded changes, so there are no changes \
+     to add to it; restore or read that backup directly, by its id"), None)
 })?;
         found.span.last_revision = restore_point.revision;
         Ok(found)

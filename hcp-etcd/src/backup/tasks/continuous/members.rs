@@ -122,7 +122,8 @@ impl Etcd for Members {
         } else if !stores.minority_is_known() || !self.state().outvoted.contains(&live.member) {
             return Ok(());
         }
-        let message = "this member's data differ from those of other members, so the continuous backup reads from another member; check the status of etcd";
+        let message = "this member's data differ from those of other members, so the continuous \
+            backup will retry by itself with another member; check the status of etcd";
         Err(ApiError::new("HashKV", live.member.clone(), ApiErrorKind::Retry, message))
     }
 

@@ -306,7 +306,8 @@ impl Recorder {
                 name: "writes-unrecorded",
                 hosted_cluster = self.label,
                 recorded_until = proved.map(display),
-                "the continuous backup has stopped, and later writes are not recorded"
+                "the continuous backup was shut down before it could confirm its last changes; \
+                 later writes are not recorded until it is started again"
             );
         }
     }
@@ -315,7 +316,9 @@ impl Recorder {
         let Some(cursor) = self.memory().cursor.clone() else { return };
         let proof = LastProof::new(&cursor.chain, cursor.revision(), cursor.proved);
         if let Err(error) = self.store.put_record(&LastProof::path(&self.cluster), &proof).await {
-            warn!(hosted_cluster = self.label, %error, "the continuous backup ends with the last file of changes that was stored; later changes are not recorded");
+            warn!(hosted_cluster = self.label, %error, "the continuous backup is shutting down as \
+                requested, and could not store its final progress record; all stored changes can \
+                still be restored, and no action is needed");
         }
     }
 

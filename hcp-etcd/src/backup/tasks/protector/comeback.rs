@@ -66,10 +66,10 @@ impl Protector {
                 {
                     allowance.spend(self.period * PERIODS, Instant::now());
                     if let Err(error) = Box::pin(self.back_up(client)).await {
-                        warn!(cluster = self.cluster, %error, "etcd had gone back to an older \
-                            revision, and has reached its earlier revision again; the backup that \
-                            shows whether these are the original data has failed, and will be \
-                            retried; until then, the data loss is still reported");
+                        warn!(cluster = self.cluster, %error, "etcd's revision fell, and has now \
+                            caught up again, so it is unknown whether data were lost; the backup \
+                            that would settle this has failed, and is retried automatically; until \
+                            it succeeds, a data loss is reported");
                     }
                 }
                 _ => {}

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::acceptance::follows_restore;
 use super::restorable::Obstacle;
+use crate::backup::formats::manifest::SAVE_KEY;
 use crate::backup::{Backup, BackupError, Recording, Schedule};
 use crate::diagnosis::{ClusterState, Diagnosis, Urgency, Verdict, Warning};
 use crate::time::{after, before};
@@ -140,10 +141,8 @@ impl Seen {
         }
         problems.extend(self.newest.iter().flat_map(|newest| &newest.unsaved_keys).map(|key| {
             Reason::BackupIncomplete.with(format_args!(
-                "some values cannot be read without the \
-                encryption key {}, which Kubernetes uses for encryption at rest; copy the key \
-                to a safe place outside the backup store, then add its name to this program's \
-                saved keys (see its help), so that later backups count as complete",
+                "some values cannot be read without the encryption key {}, which Kubernetes uses \
+                 for encryption at rest; {SAVE_KEY}",
                 key.name.escape_debug()
             ))
         }));

@@ -113,8 +113,10 @@ impl Recorder {
             }
             Err(error @ BackupError::Store { .. }) => Err(error),
             Err(error) => {
-                warn!(%error, "the continuous backup cannot continue this series of recorded \
-                    changes, and will start a new series by itself");
+                warn!(error = %error.without_damage_remedy(),
+                    "the continuous backup cannot continue this series of recorded \
+                    changes, and will start a new series by itself; no action is needed, but the \
+                    points in time in the old series' last file may not be restorable");
                 Ok(None)
             }
         }
