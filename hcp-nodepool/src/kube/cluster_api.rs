@@ -160,13 +160,19 @@ impl ClusterApi {
             if !has_strategy {
                 return Err(ControllerError::NotOurs);
             }
-            return refused(format!("Cluster API rolls out {name} by itself; {}", handover(pool)));
+            return refused(format!(
+                "Cluster API rolls out {name} by itself, so the hcp-nodepool controller cannot \
+                 follow the NodePool's annotation {STRATEGY}; {}",
+                handover(pool)
+            ));
         }
         let owner = &spec["template"]["metadata"]["annotations"][NODE_POOL];
         if *owner != key {
             // Machines from this template would never count as ours.
             return refused(format!(
-                "{name} makes machines for NodePool {} and not for {key}; give `ClusterApi` the control-plane namespace of the pool's own hosted cluster",
+                "{name} makes machines for NodePool {} and not for {key}; correct the code of \
+                 the program that runs the hcp-nodepool controller: it must give the Rust type \
+                 `ClusterApi` the control-plane namespace of the pool's own hosted cluster",
                 owner.as_str().unwrap_or("(none)")
             ));
         }
@@ -237,7 +243,7 @@ impl MachineProvider for ClusterApi {
         let taken: BTreeSet<_> = ours.iter().filter_map(name_of).collect();
         let free = nodes.iter().filter(|it| !taken.contains(&it.name_any()));
         paused = paused.or_else(|| ours.iter().find_map(|it| pause("Machine", it)));
-        ours.iter().try_for_each(|it| refuse_hook(it))?;
+        ours.iter().try_for_each(|it| refuse_hook(it, pool))?;
         let mut writes =
             if kept.is_none() { self.new_timeouts(&object, &ours) } else { Vec::new() };
         let evicts_skipped_pods =
@@ -521,7 +527,8 @@ fn handover(pool: &NodePool) -> String {
     };
     match Handover::of(pool) {
         Ok(Handover { to_controller, to_hypershift }) => format!(
-            "to give the pool to the controller, run `{}`; to go back, run `{}`",
+            "choose one: to give the pool to that controller, run `{}`; to leave it to Cluster \
+             API and remove the annotation, run `{}`",
             patch(&to_controller),
             patch(&to_hypershift)
         ),
@@ -558,12 +565,20 @@ fn refuse_other_owner(
     )))
 }
 
-fn refuse_hook(machine: &DynamicObject) -> Result<(), ControllerError> {
+fn refuse_hook(machine: &DynamicObject, pool: &NodePool) -> Result<(), ControllerError> {
     let hook = machine.annotations().keys().find(|name| name.starts_with(PRE_DRAIN));
     let Some(hook) = hook else { return Ok(()) };
+    // A pool whose machines the controller creates cannot be handed over.
+    let other_way = if pool.annotations().contains_key(REPLICAS) {
+        ""
+    } else {
+        ", or give the pool back to HyperShift: in the NodePool, remove the annotation \
+         hcp-nodepool/strategy, and set spec.management.replace to the strategy RollingUpdate \
+         with rollingUpdate limits"
+    };
     Err(ControllerError::Refused(format!(
-        "Machine {} has the hook {hook} (a pre-drain annotation), which only Cluster API's own rollout \
-         can honour; remove that annotation, or give the pool back to HyperShift",
+        "Machine {} has the hook {hook} (a pre-drain annotation), which the hcp-nodepool \
+         controller that rolls this pool cannot honour; remove that annotation{other_way}",
         machine.name_any()
     )))
 }

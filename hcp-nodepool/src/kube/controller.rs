@@ -22,6 +22,7 @@ use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use hcp_core::api::{HostedCluster, NodePool};
 use hcp_core::conditions::Condition;
 use hcp_core::conditions::names::reasons::INVALID_PAUSED_UNTIL_VALUE;
+use hcp_core::input::Input;
 use hcp_core::pause::{PausedKind, effective_state};
 use hcp_core::{NODE_POOL, with_time_limit};
 use jiff::{SignedDuration, Timestamp};
@@ -292,7 +293,13 @@ impl Controller {
         // The position in the answer changes with each report, and would start the next pass.
         let cause = cause.to_string();
         let cause = cause.rsplit_once(" at line ").map_or(&*cause, |(cause, _)| cause);
-        let error = format!("NodePool {name} cannot be read: {cause}; correct this value");
+        // The client's error does not name the field.
+        let text = data.to_string();
+        let document = Input::from_text(&text).single().ok();
+        let path = document.and_then(|it| it.parse::<NodePool>().err()).map(|error| error.path);
+        let path = path.filter(|path| !path.steps().is_empty());
+        let place = path.map_or_else(String::new, |path| format!(" in {path}"));
+        let error = format!("NodePool {name} cannot be read: {cause}; correct this value{place}");
         match outline(&metadata, &self.cluster, &data["status"]["conditions"]) {
             Some(pool) => self.complain(&pool, ControllerError::Refused(error)).await,
             None => ControllerError::Refused(error),
@@ -561,7 +568,11 @@ impl Controller {
                     let name = &machine.state.name;
                     if let Some(node) = &machine.node {
                         return Err(ControllerError::Refused(format!(
-                            "the hosted cluster has no node {node}, on which machine {name} runs; give `Controller` and `ClusterApi` clients of the same hosted cluster"
+                            "the hosted cluster has no node {node}, on which machine {name} \
+                             runs; the drain is tried again; if this lasts, correct the code of \
+                             the program that runs the hcp-nodepool controller: it must give the \
+                             Rust types `Controller` and `ClusterApi` clients of the same hosted \
+                             cluster"
                         )));
                     }
                     let mut possible = machine.possible_nodes.clone();

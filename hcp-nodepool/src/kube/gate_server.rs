@@ -22,10 +22,11 @@ pub(super) async fn waits_for(node: &Node, is_server: &Selects, client: &Client)
             Ok(_) => {}
             Err(error) => tracing::warn!(
                 error = &error as &dyn Error,
-                "a check after the drain (a gate) cannot reach its server, such as Prometheus, and \
-                 the server's pods cannot be listed; the check counts as failed unless these pods \
-                 are found to be waiting for the drained node; check the connection to the API \
-                 server, and the permission to list pods"
+                "a check after the drain (a gate) cannot reach its server, such as Prometheus; \
+                 the check is skipped only if that server is known to be unable to run until the \
+                 drained node is back, and the server's pods cannot be listed to find that out; \
+                 a check that is not skipped holds up the node and is repeated; check the \
+                 connection to the API server, and the permission to list pods"
             ),
         }
     }

@@ -189,6 +189,8 @@ pub(super) async fn pass(
         if !is_excused {
             return Err(RolloutRule::GateClosed { gate, why });
         }
+        let name = node.metadata.name.as_deref().unwrap_or_default();
+        let why = format!("{why} (the drained node is {name})");
         warnings.push(RolloutRule::GateUnanswered { gate, why });
     }
     Ok(warnings)

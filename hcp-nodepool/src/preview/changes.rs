@@ -255,8 +255,8 @@ fn side_effects(
     if self::update(old).is_ok_and(|it| it == Update::BlueGreen) && update != Update::BlueGreen {
         add(
             Effect::Unknown,
-            "any old nodes that are kept for a rollback are deleted, because the strategy is no \
-             longer blueGreen",
+            "this deletes only old nodes that are already drained and kept for a rollback, if \
+             there are any, because the strategy is no longer blueGreen",
             "metadata.annotations",
         );
     }
@@ -287,8 +287,10 @@ fn side_effects(
         && new.spec.auto_scaling.is_none()
         && (old.spec.replicas > Some(0) || old.spec.auto_scaling.is_some())
     {
-        let what = "before the hcp-nodepool controller creates new machines, Cluster API \
-            removes all existing machines at once, because spec.replicas becomes 0";
+        let what = "Cluster API removes all existing machines at once, and only then does the \
+            hcp-nodepool controller create as many as the annotation hcp-nodepool/replicas says \
+            (to avoid this outage, use that annotation on a new pool instead), because \
+            spec.replicas becomes 0";
         add(Effect::Deletes, what, "spec.replicas");
     }
     Ok(changes)

@@ -14,6 +14,9 @@ pub(crate) const STALLED: &str = "RolloutStalled";
 
 /// The state of a node that the strategy `OnDelete` leaves to a person.
 pub(super) const FOR_A_PERSON: &str = "stays until a person deletes it";
+/// The state of an old node that a blue-green rollout keeps.
+pub(super) const FOR_A_ROLLBACK: &str =
+    "is drained, and is kept for a rollback until the new nodes have proved to be healthy";
 
 /// A reason why a rollout waits or has stopped.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -315,6 +318,8 @@ impl Rule for RolloutRule {
                 starts no such daemon for this pool",
             Self::AutoscalerMayDrain => "set the NodePool's spec.autoScaling.min to the value of \
                 spec.autoScaling.max until the rollout has finished",
+            Self::WaitsFor { state: FOR_A_ROLLBACK, .. } => "the rollout continues by itself; if \
+                this takes long, read the conditions and events of the new nodes and their Machines",
             Self::WaitsFor { .. } => "if this takes long, read the conditions and events of the \
                 node, and of its Machine if it has one",
             Self::ControlPlane { .. } => "if this lasts, bring the awaited control-plane node back into \
@@ -328,19 +333,21 @@ impl Rule for RolloutRule {
             Self::OtherReplica => "wait for the next attempt; if a replica was killed while it held \
                 the lock, the lock expires after 30 seconds",
             Self::WorkloadDegraded { .. } => "if this lasts, repair these pods; do not loosen the PodDisruptionBudget, which protects the remaining pods",
-            Self::DrainHopeless { .. } => "add a node for these pods; if an autoscaler would add the \
-                node, use `without(Precaution::RefuseHopeless)`; or accept the downtime of these pods, \
-                and leave them on the node with `with_spared_pods`",
+            Self::DrainHopeless { .. } => "add a node for these pods; or change the code of the program that drains: \
+                `without(Precaution::RefuseHopeless)` starts the drain despite this finding, \
+                which helps if an autoscaler would add the node, and `with_spared_pods` leaves \
+                the pods on the node, at the cost of their downtime",
             Self::DrainPostponed { .. } => "if pods block the drain, repair or move them, or correct \
                 their PodDisruptionBudget; if a gate (a check that guards each drain) is closed, \
                 fix what it reports; other nodes are drained first",
             Self::WorkloadDown { is_awaited: true, .. } => "if this lasts, repair the workload, or exempt it with `with_exempt_pods`; no further node is drained until then",
             Self::WorkloadDown { .. } => "check the workload; the rollout does not wait for it, because it has no PodDisruptionBudget",
             Self::WorkloadUnchecked { .. } => "check that the workload was scaled down on purpose; with the permission `get` for Deployments, StatefulSets and ReplicaSets, the rollout reads their replica counts itself",
-            Self::GateClosed { .. } => "the gate is a check that guards each drain: fix what it \
-                reports, and the drain resumes; if the drain itself makes the gate's check fail, \
-                use `Gate::only_before_cordon`; if the check can pass only after the node is \
-                cordoned, use `Gate::only_after_drain`",
+            Self::GateClosed { .. } => "the drain waits, and resumes by itself once this check passes; fix the problem \
+                that the check reports or, if it gives no answer, the server that it asks; in \
+                the program's code, `Gate::only_before_cordon` suits a check that the drain \
+                itself makes fail, and `Gate::only_after_drain` one that can pass only on a \
+                cordoned node",
             Self::GateUnanswered { .. } => "after the node's update, check that this server (such \
                 as Prometheus) runs again; the next node is not cordoned until the server answers \
                 the gate's check",
@@ -377,10 +384,14 @@ impl fmt::Display for RolloutRule {
                 f,
                 "{node} has the last ready pod of {workload}, so its drain waits for another ready pod, at most until {until:.0}"
             ),
-            Self::GateClosed { gate, why } => write!(f, "the gate {gate} is closed: {why}"),
+            Self::GateClosed { gate, why } => {
+                write!(f, "the gate \"{gate}\" (a check that guards each drain) is closed: {why}")
+            }
             Self::GateUnanswered { gate, why } => write!(
                 f,
-                "the gate named {gate} (a check that guards each drain) is skipped for this node, because the server that answers its check cannot run until the drained node is back: {why}"
+                "the gate named {gate} (a check that guards each drain) is skipped for the \
+                 drained node, because the server that answers its check cannot run until that \
+                 node is back: {why}"
             ),
             Self::OtherRollout { node, rollout } => {
                 write!(f, "the rollout {} keeps {node} out of service", Printable::new(rollout))
@@ -483,5 +494,5 @@ fn write_rest(f: &mut fmt::Formatter<'_>, problem: Option<&String>, count: usize
     if let Some(problem) = problem {
         write!(f, ": {problem}")?;
     }
-    if count > 1 { write!(f, " ({count} nodes in all)") } else { Ok(()) }
+    if count > 1 { write!(f, " ({count} nodes are in this state)") } else { Ok(()) }
 }

@@ -199,9 +199,11 @@ impl Strategy {
             ));
         }
         if [strategy.max_drains, strategy.max_drains_per_zone].contains(&Some(0)) {
-            return Err(wrong(
-                &"a limit of 0 drains would never let a node be drained; write 1 or more, or pause the pool",
-            ));
+            let key = if strategy.max_drains == Some(0) { "maxDrains" } else { "maxDrainsPerZone" };
+            return Err(wrong(&format!(
+                "`{key}` is 0 in this annotation, and a limit of 0 drains would never let a node \
+                 be drained; write 1 or more, or pause the pool"
+            )));
         }
         Ok(strategy)
     }

@@ -67,8 +67,15 @@ impl Record {
         let map = maps.get_opt(&name).await;
         let map = map.map_err(ControllerError::api(format!("read ConfigMap {place}")))?;
         let stored = map.as_ref().map(Content::parse).transpose().map_err(|cause| {
+            let advice = if cause.starts_with("its format") {
+                "another program or version has written it; resume with that one, or"
+            } else {
+                "the rollout's saved progress in it is damaged;"
+            };
             ControllerError::Refused(format!(
-                "ConfigMap {place} cannot be read: {cause}; resume with the program that wrote the ConfigMap, or use `call_off` to abort the rollout when no node is being updated"
+                "ConfigMap {place} cannot be read: {cause}; {advice} wait until no node is being \
+                 updated, and abort the rollout with the method `call_off`, which uncordons its \
+                 nodes and deletes the ConfigMap"
             ))
         })?;
         let stored = stored.unwrap_or_default();

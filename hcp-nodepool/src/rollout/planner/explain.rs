@@ -6,7 +6,7 @@ use jiff::{SignedDuration, Timestamp};
 use super::goal::Goal;
 use super::pool::Pool;
 use crate::drain::{DrainState, PodStep, Step};
-use crate::rollout::rule::FOR_A_PERSON;
+use crate::rollout::rule::{FOR_A_PERSON, FOR_A_ROLLBACK};
 use crate::rollout::{Node, Plan, RolloutRule, Strategy, Update};
 
 /// The time that a drain may take before a person should know.
@@ -57,9 +57,7 @@ impl Awaited {
             Self::Unhealthy => "is ready, but not healthy",
             Self::RefusingPods => "is ready, but accepts no pods",
             Self::Soaking => "is ready, but not for long enough to count as available (soak time)",
-            Self::KeptForRollback => {
-                "is drained, and is kept for a rollback until the new nodes have proved to be healthy"
-            }
+            Self::KeptForRollback => FOR_A_ROLLBACK,
             Self::ManualDeletion => FOR_A_PERSON,
         }
     }
