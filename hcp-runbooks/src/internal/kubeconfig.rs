@@ -19,8 +19,16 @@ pub(crate) async fn config_of(
     server: impl FnOnce(Uri) -> Uri,
 ) -> Result<Config, Error> {
     let kubeconfig = secret.data.as_ref().and_then(|data| data.get("kubeconfig"));
-    let kubeconfig = kubeconfig.ok_or("the Secret of its kubeconfig is empty")?;
-    let kubeconfig = read_kubeconfig(std::str::from_utf8(&kubeconfig.0)?)?;
+    let namespace = secret.metadata.namespace.as_deref().unwrap_or_default();
+    let name = secret.metadata.name.as_deref().unwrap_or_default();
+    let kubeconfig = kubeconfig.ok_or_else(|| {
+        format!(
+            "Secret {namespace}/{name} has no key \"kubeconfig\"; HyperShift writes that key, so \
+             check that its operators run and that the cluster is not paused"
+        )
+    })?;
+    let kubeconfig = read_kubeconfig(std::str::from_utf8(&kubeconfig.0)?)
+        .map_err(|error| format!("Secret {namespace}/{name}: {error}"))?;
     let mut config = config_with_proxy(kubeconfig, None, server).await?;
     // The controller looks at the pool again before it repeats a refused eviction.
     config.default_retry = false;
@@ -40,7 +48,7 @@ pub(crate) fn client_of(mut config: Config) -> kube::Result<Client> {
 fn read_kubeconfig(text: &str) -> Result<Kubeconfig, Error> {
     // The parser's own error repeats the lines around the mistake, with their secrets.
     let kubeconfig = Kubeconfig::from_yaml(text)
-        .map_err(|_| "its kubeconfig is not valid; correct the Secret, or restore it")?;
+        .map_err(|_| "its kubeconfig is not valid (it cannot be parsed); correct or restore the Secret")?;
     if names_files(&kubeconfig) {
         return Err("its kubeconfig is refused because it uses exec, an auth-provider or a file \
             path; embed the certificates and credentials in the kubeconfig instead"

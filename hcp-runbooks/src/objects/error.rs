@@ -27,7 +27,10 @@ pub enum ObjectsError {
     )]
     TemporaryCopy(#[source] io::Error),
     /// The resource is not built in, and has no objects.
-    #[error("the backup has no resource {0:?}; list all objects to see the resources")]
+    #[error(
+        "the backup has no resource {0:?}; to see its resources, get its objects without naming \
+        a resource, which lists them all"
+    )]
     UnknownResource(String),
     /// No object matches.
     #[error("the backup has no {0}; list its objects, or try an older backup")]
@@ -175,7 +178,10 @@ pub enum KeyError {
     UnknownForm,
     /// The input is not a key, and its YAML has an error in this line.
     #[error(
-        "the key file is not a key, and its line {0} is not valid YAML; save it again with `kubectl get -o yaml`"
+        "the key file is not a key, and its line {0} is not valid YAML; it must hold the \
+         encryption-at-rest key (raw or base64), a Secret with that key, or an \
+         EncryptionConfiguration; for a hosted cluster, save the Secret that \
+         spec.secretEncryption of its HostedCluster names with `kubectl get -o yaml`"
     )]
     Syntax(usize),
     /// The objects have no key.

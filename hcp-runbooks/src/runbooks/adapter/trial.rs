@@ -127,7 +127,9 @@ fn why_ended(connection: Connection<'_>, pod: &Pod) -> Refusal {
 }
 
 fn failed(connection: Connection<'_>, problem: String) -> Refusal {
-    let remedy = "repair the cause and try again, or skip the trial pod (a test before the API stops) if the etcd members are not affected";
+    let remedy = "the etcd pods are set up and reached in the same way, and could fail likewise once the \
+        API is stopped, so repair the cause and try again; skip the trial pod only if you know \
+        that the cause applies to that pod alone";
     Refusal::TrialFailed { side: connection.side, problem, remedy, way: NextAction::SkipTrial }
 }
 

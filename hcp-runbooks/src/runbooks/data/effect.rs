@@ -284,8 +284,7 @@ impl fmt::Display for Effect {
             Self::SetHandsOff(Some(_)) => f.write_str("forbid automatic repairs of etcd"),
             Self::SetHandsOff(None) => f.write_str("allow automatic repairs of etcd"),
             Self::AcceptCluster => f.write_str(
-                "tell the automatic repairs of etcd to accept the restored etcd \
-                    cluster as the right one",
+                "record the restored etcd cluster as the one that automatic repairs accept",
             ),
             Self::SetRepairHistory(_) => f.write_str("write etcd's earlier repair history back"),
             Self::BackUp => f.write_str("back up etcd"),
@@ -298,7 +297,9 @@ impl fmt::Display for Effect {
                 write!(f, "write the Secret with the download URL of {}", backup.file)
             }
             Self::SendBackup(backup, pods) => write!(f, "send {} to {}", backup.file, joined(pods)),
-            Self::DeleteUrl => f.write_str("delete the Secret with the backup's download URL"),
+            Self::DeleteUrl => {
+                f.write_str("delete Secret hcp-restore, which has the backup's download URL")
+            }
             Self::AddScript(_) => f.write_str("add the restore script to etcd"),
             Self::RemoveScript => f.write_str("remove the restore script from etcd"),
             Self::DisarmAlarms => f.write_str("disarm the alarms of etcd"),
@@ -326,7 +327,7 @@ impl fmt::Display for Effect {
             Self::ChangeHub(cluster, change) => {
                 let verb = match change {
                     HubChange::Shield => "add deletion protection to",
-                    HubChange::Rehost => "set the destination as the hosting cluster of",
+                    HubChange::Rehost => "set the move's destination as the hosting cluster in the hub's",
                     HubChange::NoteRemoval(_) => "record the time of the source's removal on",
                     HubChange::Unshield => "remove the deletion protection from",
                 };

@@ -39,7 +39,9 @@ subject! {
     EtcdGone { side: Side } = "etcd-gone" {
         place: "StatefulSet {namespace}/etcd on the {side}",
         problem: "StatefulSet {namespace}/etcd is gone, and only the control-plane operator can create it",
-        remedy: "{BY_HAND}",
+        remedy: "that operator must run and the cluster must not be paused for this, but first keep \
+            the nodes away from the API, for example in DNS, because they terminate their pods \
+            if etcd starts empty; before you change anything, {BY_HAND}",
     }
     NoEtcdContainer { side: Side } = "no-etcd-container" {
         place: "StatefulSet {namespace}/etcd on the {side}",

@@ -31,7 +31,9 @@ subject! {
         place: "Lease {namespace}/hcp-runbook on the source",
         problem: "both management clusters have {cluster} with the same spec.infraID, and no move \
             is on record (Lease {namespace}/hcp-runbook on the source)",
-        remedy: "{TOUCH_NOTHING}; {BY_HAND}",
+        remedy: "{TOUCH_NOTHING}; to find the live copy, look on both for replicas of Deployment \
+            {namespace}/kube-apiserver, and at which one the nodes reach; to keep one copy and \
+            stop the other, {BY_HAND}",
     }
     PausedByLostRun = "paused-by-lost-run" {
         place: "Lease {namespace}/hcp-runbook on the source",
@@ -63,8 +65,9 @@ subject! {
     HostTaken { host: String } = "host-taken" {
         place: "{host} on the destination",
         problem: "the destination has {host} already",
-        remedy: "find out who has created that object; do not delete the object before you have protected the host, \
-            as {PLATFORMS} says",
+        remedy: "the move is refused while that object exists; find out who has created it; deleting \
+            it can wipe the running host, so first protect the host (a BareMetalHost must be \
+            detached, among other steps), as {PLATFORMS} says",
     }
     NoAgentNamespace { agents: String } = "no-agent-namespace" {
         place: "Namespace {agents} on the destination",
@@ -80,8 +83,9 @@ subject! {
     AddressesStay { cause: String } = "addresses-stay" {
         place: "HostedCluster {cluster} on the source",
         problem: "nodes and users would not find {cluster} after the move: {cause}",
-        remedy: "correct this problem if you can, or else confirm that you will point DNS at the \
-            destination yourself",
+        remedy: "if the problem is with external DNS, correct it; otherwise confirm that you will \
+            point the cluster's addresses at the destination yourself, by changing their DNS \
+            records or by moving an IP address there",
         next: [MoveAddressesByHand],
     }
     DestinationRefuses { problem: String } = "destination-refuses" {
@@ -220,11 +224,12 @@ subject! {
     }
     NestedCluster { side: Side, name: String } = "nested-cluster" {
         place: "HostedCluster {namespace}/{name} on the {side}",
-        problem: "this operation would delete namespace {namespace}, which contains HostedCluster \
-            {name}",
-        remedy: "do not delete that HostedCluster by hand, because its operator would delete what \
-            the running cluster needs; if it is a twin (a second cluster with the same infraID), \
-            remove it with the clean-up operation; otherwise, {BY_HAND}",
+        problem: "this operation would delete namespace {namespace} on the {side}, which contains \
+            HostedCluster {name}",
+        remedy: "do not delete that HostedCluster by hand, because its operator would delete what the \
+            running cluster needs; if it is a twin (a leftover copy of a cluster that runs \
+            elsewhere with the same infraID), remove it with the clean-up operation for \
+            {namespace}/{name}, not for {cluster}; otherwise, {BY_HAND}",
         next: [CleanUp],
     }
 }

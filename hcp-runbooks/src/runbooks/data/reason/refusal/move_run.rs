@@ -32,14 +32,18 @@ subject! {
         place: "HostedCluster {cluster} on the destination",
         problem: "somebody has started or recreated {cluster} on the destination outside of this \
             move, so this move must not change either management cluster",
-        remedy: "{BY_HAND}",
+        remedy: "instead of repeating the command, finish by hand: keep the management cluster whose \
+            kube-apiserver has the newest writes, and stop the control plane on the other one; \
+            for the commands, {BY_HAND}",
     }
     AnotherCluster { side: Side, uid: String } = "another-cluster" {
         place: "HostedCluster {cluster} on the {side}",
-        problem: "somebody has created another {cluster} (UID {uid}) in namespace {namespace}, and \
-            this operation would delete that namespace",
-        remedy: "remove the new HostedCluster to continue; if its spec.infraID is that of the cluster that moves, \
-            pause it and remove its finalizers first, or its operator deletes what the running cluster needs",
+        problem: "somebody has created another {cluster} (a HostedCluster with UID {uid}) on the \
+            {side}, and this operation would delete its control-plane namespace {namespace} \
+            there",
+        remedy: "to continue, remove the HostedCluster with that UID on the {side}; if its \
+            spec.infraID is that of the cluster that moves, pause it and remove its finalizers \
+            first, or its operator deletes what the running cluster needs",
     }
     SmallTemplate { size: String, needed: u64 } = "small-template" {
         place: "StatefulSet {namespace}/etcd on the source",
@@ -70,8 +74,10 @@ subject! {
     }
     NoBackupOnRecord = "no-backup-on-record" {
         place: "Lease {namespace}/hcp-runbook on the source",
-        problem: "the saved progress of this move names no backup to restore",
-        remedy: "{BY_HAND}",
+        problem: "the saved progress of this move names no backup to restore, so it is incomplete, and \
+            the move cannot fill etcd on the destination",
+        remedy: "undo the move; if that is refused too, start the cluster on one management cluster \
+            by hand: {BY_HAND}",
     }
     LateWrites { write: String } = "late-writes" {
         place: "StatefulSet {namespace}/etcd on the source",
