@@ -148,7 +148,9 @@ fn common_service<'a>(clusters: &[Cluster<'a>]) -> &'a str {
     let mut services: BTreeSet<_> = named.map(|url| url.filter(|url| !url.is_empty())).collect();
     if services.len() > 1 {
         tracing::warn!(target: LOG_TARGET, "the clusters differ in spec.updateService, so the \
-            update graph for all of them is fetched from Red Hat's public update service");
+            upgrade continues with the update graph of Red Hat's public update service for all \
+            of them; to use your own service, give its URL as the graph of this upgrade, or set \
+            the same spec.updateService on all");
         services.clear();
     }
     services.pop_first().flatten().unwrap_or(GraphSource::RED_HAT)

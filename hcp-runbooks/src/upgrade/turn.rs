@@ -14,7 +14,7 @@ const IDLE_INTERVALS: u32 = 6;
 
 /// The result of [`Upgrader::turn`](super::Upgrader::turn).
 #[derive(Clone, Debug)]
-#[must_use = "an upgrade only goes on if another turn follows"]
+#[must_use = "call `Upgrader::turn` again after `Turn::again_after()`, until that is `None`"]
 pub struct Turn {
     status: UpgradeSummary,
     again_after: Option<Duration>,

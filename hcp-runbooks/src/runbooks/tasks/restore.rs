@@ -216,13 +216,13 @@ impl Runbook for RestoreInPlace {
 
     fn conclude(&self, state: RestoreState, mut result: RunResult) -> Work<'_, RunResult> {
         result.outage_seconds = state.downtime.longest;
-        result.notes.extend(
-            state
-                .detour
-                .iter()
-                .filter(|_| !state.is_undo())
-                .map(|cause| format!("the downtime was longer than planned, because {cause}")),
-        );
+        result.notes.extend(state.detour.iter().filter(|_| !state.is_undo()).map(|cause| {
+            format!(
+                "the downtime was longer than planned, because {cause}; the copy that was \
+                 prepared in advance could then not be used, so the same backup was transferred \
+                 during the downtime; the restored data are not affected"
+            )
+        }));
         async move {
             let left = self.attempt(state.clone(), decide::left).await?;
             let left = warnings(&left, &self.plan_state.connections.location);

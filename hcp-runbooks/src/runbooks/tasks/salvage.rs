@@ -121,7 +121,8 @@ impl fmt::Display for Salvage {
         {
             return write!(
                 f,
-                "The continuous backup reaches revision {recorded}. No member that could be read is newer."
+                "The continuous backup, which the list above leaves out, reaches revision \
+                 {recorded}. No member that could be read is newer."
             );
         }
         match (newest, &self.survivors.backup) {
