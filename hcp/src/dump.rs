@@ -288,9 +288,10 @@ impl Dump {
                     ),
                     _ => (
                         Some(
-                            "the kubeconfig given for the hosted cluster was used, but this may \
-                             be another cluster: the clusterID of the HostedCluster or of the \
-                             ClusterVersion could not be read",
+                            "only the proof of its identity; the dump has what the given \
+                             kubeconfig could read, but this may be another cluster, because the \
+                             clusterID of the HostedCluster or of the ClusterVersion could not be \
+                             read",
                         ),
                         true,
                     ),
@@ -299,8 +300,8 @@ impl Dump {
         };
         if let Some(doubt) = doubt {
             let why = format!(
-                "{doubt}; the logs in the dump may contain unredacted values of the \
-                hosted cluster's Secrets"
+                "{doubt}; the logs in the dump may contain unredacted values of the hosted \
+                 cluster's Secrets, so review them before you share the dump"
             );
             output.add_gap(format!("hostedcluster-{name}"), &why);
         }

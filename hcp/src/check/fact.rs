@@ -92,9 +92,10 @@ impl fmt::Display for Fact {
                 ),
             },
             Self::RedirectUrl { object, provider, url } => {
-                let unknown = "unknown, because the HostedCluster has no \
-                    status.oauthCallbackURLTemplate, or the name of the identity provider is not \
-                    valid";
+                let unknown = "unknown; this identity provider's URL is made from its name, which \
+                    must be valid, and from the HostedCluster's status.oauthCallbackURLTemplate, \
+                    which HyperShift sets once the cluster runs; to see the URL, check the \
+                    running cluster";
                 let url = url.as_deref().unwrap_or(unknown);
                 format!("{object}: redirect URL of {provider}: {url}")
             }

@@ -85,8 +85,8 @@ impl Output {
             let bytes = state.bytes + (header.len() + content.len()) as u64;
             if bytes > self.size {
                 let problem = format!(
-                    "the dump has reached its limit of {} bytes; to \
-                    collect more, dump again with a higher size limit",
+                    "the dump has reached its limit of {} bytes; to collect more, dump again with \
+                     a higher size limit (hcpctl: --size-limit BYTES)",
                     self.size
                 );
                 return Err(io::Error::other(problem));

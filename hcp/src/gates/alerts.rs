@@ -88,8 +88,8 @@ impl Alerts {
         }
         self.unmatched_labels().await.unwrap_or_else(|error| {
             vec![format!(
-                "cannot verify that the alert filter can match \
-                any alert: {error}"
+                "the check for firing alerts still runs, but it is not verified that Prometheus \
+                 has any alert that this check looks for: {error}"
             )]
         })
     }
@@ -155,12 +155,19 @@ impl Alerts {
         }
         self.check_pending(alerts, &external).await?;
         if !is_start_checked {
+            let (page, when) = if self.is_alertmanager {
+                ("/api/v2/status of Alertmanager", "after a restart of Alertmanager")
+            } else {
+                (
+                    "/api/v1/rules of Prometheus",
+                    "after a restart of Prometheus, when a rule fails, or when alerts are chosen \
+                     by an external label of Thanos",
+                )
+            };
             tracing::warn!(
-                "the gate cannot read /api/v1/rules of Prometheus or /api/v2/status of \
-                 Alertmanager, so whether the list of alerts is complete is not checked; the \
-                 gate continues, but may miss alerts after a restart of the server, when a rule \
-                 fails, or when the filter uses an external label of Thanos; allow the gate to \
-                 read that path"
+                "the check for firing alerts cannot read {page} (the request was refused, or the \
+                 answer is not JSON); the check continues, but may miss alerts {when}; give the \
+                 check a URL and a token that can read that path"
             );
         }
         // Thanos answers without the alerts of a server that it cannot reach.
@@ -248,12 +255,12 @@ impl Alerts {
         if let Some(rules) = joined(failing.iter().map(String::as_str)) {
             return Err(GateError::Closed(format!(
                 "the rules of these alerts fail, so it is unknown whether they would fire: \
-                 {rules}; repair the rules, or add these alerts to the gate's ignored alerts"
+                 {rules}; repair the rules, or ignore these alerts (hcpctl: --ignore-alert NAME)"
             )));
         } else if let Some(names) = joined(unevaluated.into_iter()) {
             return Err(GateError::Closed(format!(
                 "Prometheus has not evaluated these alerts yet: {names}; wait for their next \
-                 evaluation, or add them to the gate's ignored alerts"
+                 evaluation, or ignore them (hcpctl: --ignore-alert NAME)"
             )));
         }
         Ok(!answer.is_null())
@@ -344,8 +351,9 @@ impl From<Alerts> for Gate {
             if is_new.swap(false, Ordering::Relaxed) {
                 let late = |_| {
                     vec![
-                        "cannot verify that the alert filter can match any alert, because the \
-                         server did not answer in time; the gate still uses the filter"
+                        "the check for firing alerts still runs, but it is not verified that \
+                         Prometheus has any alert that this check looks for, because Prometheus \
+                         did not answer that query in time"
                             .to_owned(),
                     ]
                 };

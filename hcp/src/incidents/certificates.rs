@@ -171,7 +171,9 @@ fn of_ending(
             NextAction::InspectObject,
         ),
         Renewer::Rotation => (
-            "the operator that rotates this certificate should have renewed it by now",
+            "the operator that writes this Secret should have renewed the certificate by now; \
+             read its log (for the system-admin certificates, that is control-plane-pki-operator \
+             in the same namespace)",
             NextAction::InspectObject,
         ),
     };

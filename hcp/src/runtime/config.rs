@@ -189,7 +189,11 @@ impl Config {
         }
         if self.backups.iter().any(|rule| rule.whole) {
             if !cfg!(feature = "runbooks") {
-                return refuse("backups.whole", "build this program with the feature runbooks");
+                return refuse(
+                    "backups.whole",
+                    "backups that include the cluster's objects and keys need the Cargo feature \
+                    runbooks of the crate hcp; build this program with that feature",
+                );
             }
             if self
                 .store

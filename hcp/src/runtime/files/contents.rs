@@ -218,22 +218,22 @@ impl Contents {
             if (newest..later).contains(&saved) {
                 (
                     saved,
-                    "when the files were last saved (for a folder or a pipe: now), because \
-                    they do not say when they were collected",
+                    "because the files do not say when they were collected; this is the input's \
+                     modification time, or the current time if the input is a folder or a pipe",
                 )
             } else {
                 (
                     later,
                     "16 minutes after the newest change to any object, because the files do not \
-                     say when they were collected; the margin lets a recent fault outlast its \
-                     grace period",
+                     say when they were collected; so even a fault that had only just begun is \
+                     reported, though it may have been brief",
                 )
             }
         };
         Ok((
             time,
             known.is_some(),
-            StatusNotice::new("dump", &format!("judged at {time:.0}, {how}")),
+            StatusNotice::new("dump", &format!("ages and timeouts are computed as of {time:.0}, {how}")),
         ))
     }
 }

@@ -152,14 +152,16 @@ impl Folders {
             if is_within_dump(&folder) || self.dumps.keys().any(|path| path.starts_with(&stem)) {
                 extras.push(name);
             } else {
-                named
-                    .unreadable
-                    .push(format!("{name}: an inner archive is not opened; give that file alone"));
+                named.unreadable.push(format!(
+                    "{name}: an inner archive (one inside the given folder or archive) is not \
+                    opened; to read it, give {name} itself as the input"
+                ));
             }
         }
         if !extras.is_empty() {
             named.notes.push(format!(
-                "these archives and additional folders were left out: {}",
+                "these archives and folders were left out, because they look like copies or \
+                 extras of a dump that was read: {}; to read one, give it alone as the input",
                 some_of(&extras)
             ));
         }

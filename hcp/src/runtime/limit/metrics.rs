@@ -39,14 +39,17 @@ impl RequestMetrics {
         };
         let help = "Requests to the API server. Without an answer, the code is `error`";
         registry.register("api_requests", help, metrics.requests.clone());
-        let help = "Duration of requests to the API server, without the wait for the limit";
+        let help = "Duration of requests to the API server, without the time that they waited for \
+            the client-side rate limit";
         registry.register_with_unit("api_request", help, Unit::Seconds, metrics.durations.clone());
         let help = "Time spent waiting for the client-side request limit. Its rate is the average \
             number of waiting requests";
         registry.register_with_unit("api_limit_wait", help, Unit::Seconds, metrics.waits.clone());
         let limit: Gauge = Gauge::default();
         limit.set(requests_per_second.into());
-        let help = "The request limit, in requests a second";
+        let help = "The client-side rate limit: the most requests a second that this process \
+            sends to the management cluster's API server, in total. Requests for Leases do not \
+            count";
         registry.register("api_request_limit", help, limit);
         metrics
     }

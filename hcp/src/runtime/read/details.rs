@@ -90,7 +90,10 @@ impl Inspection {
         let hosted = if seen.cluster.metadata.deletion_timestamp.is_some() {
             Seen::Failed("the cluster is being deleted".to_owned())
         } else if seen.is_starting(SystemClock.now()) {
-            Seen::Failed("the API of the new cluster does not serve yet".to_owned())
+            Seen::Failed(
+                "this cluster is still being created, so its API was not tried; check again later"
+                    .to_owned(),
+            )
         } else if known.problems.iter().any(is_down) {
             Seen::Failed("the API of the cluster is down".to_owned())
         } else {

@@ -21,9 +21,10 @@ pub(crate) fn of_backups(
     };
     let keys = newest.into_iter().flat_map(|newest| &newest.unsaved_keys).map(|key| {
         format!(
-            "its Secrets cannot be read without the encryption key {}; take whole backups \
-            (etcd plus the cluster's objects and keys), or save the key yourself and name it in \
-            store.saved_keys",
+            "its Secrets cannot be read without the encryption key {}; add --whole to the command \
+             `backup take` to save the cluster's objects and keys too, or save the key yourself \
+             and name it with --saved-key (in a configuration file: backups.whole, \
+             store.saved_keys)",
             key.name
         )
     });

@@ -115,9 +115,10 @@ pub(crate) fn etcd_advice(
 ) -> String {
     const WAIT: &str = "a restore or a move has not finished; do not repair etcd; if its command \
         is no longer running, run that command again";
-    const NO_QUORUM: &str = "waiting helps only if the members can come back with their data; if \
-        most members have damaged or empty data, save what is left with the command `backup salvage`, \
-        and then restore the cluster";
+    const NO_QUORUM: &str = "no member is replaced without a quorum, so waiting helps only if the \
+        members can come back with their data; the command `backup salvage` changes no member, \
+        so you can run it now to see which data are left; if most members have damaged or empty \
+        data, save the newest with it, and then restore the cluster";
     match rival {
         _ if is_in_runbook => WAIT.to_owned(),
         // Without a quorum, HyperShift cannot repair a member either.

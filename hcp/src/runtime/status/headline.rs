@@ -26,7 +26,7 @@ pub(super) fn of(problem: &Problem) -> String {
     }
     match (&problem.kind, &problem.scope, &problem.root) {
         _ if problem.has(Fact::HoldsDeletion) => {
-            "Cloud access was lost before the deletion, and blocks it".to_owned()
+            "The deletion needs cloud access, which was lost earlier; restore it".to_owned()
         }
         (ProblemKind::MissingApi, ..) => "The API server was not created".to_owned(),
         (ProblemKind::Shortage, Scope::Whole, Some((object, _))) => {
@@ -40,6 +40,10 @@ pub(super) fn of(problem: &Problem) -> String {
             "The load balancer of a Service cannot be set up".to_owned()
         }
         (ProblemKind::DataLoss, ..) if worst == Reason::EtcdDown => "etcd has lost data".to_owned(),
+        (ProblemKind::DataLoss, ..) => "The newest backup was taken after etcd lost data".to_owned(),
+        _ if problem.text.starts_with(super::objects::NOT_PAUSED) => {
+            "Somebody has removed the pause of the cluster".to_owned()
+        }
         (ProblemKind::PullSecret, ..) => "A registry refuses the pull secret".to_owned(),
         (ProblemKind::Incident(Topic::SilentNodes), ..) => "No node reports to the API".to_owned(),
         (ProblemKind::Incident(Topic::HostedNodes), ..) => "Nodes fail or are missing".to_owned(),

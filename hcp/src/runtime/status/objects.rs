@@ -134,7 +134,7 @@ impl<'a> ClusterView<'a> {
             }
         }
         problems.extend(slow_deletion(self.cluster, self.now).map(|text| {
-            Problem::finding(Scope::Whole, text)
+            Problem::finding(Scope::Whole, format!("the HostedCluster {text}"))
                 .because(Reason::SlowDeletion)
                 .since(deleted_at(self.cluster))
         }));
@@ -501,15 +501,18 @@ fn unreadable_records(cluster: &HostedCluster) -> impl Iterator<Item = Problem> 
         .chain(upgrade.map(|error| Problem::finding(Scope::Rollout, error.to_string())))
 }
 
+/// The start of the text for a marker whose pause is gone. That problem has its own headline.
+pub(super) const NOT_PAUSED: &str = "not paused: somebody has removed the pause";
+
 /// Reports a pause with a marker. A killed runbook leaves the API down, and has stopped the operator that would report it.
 fn of_pause(cluster: &HostedCluster) -> Option<Problem> {
     let Marker { owner, since, .. } = pause_marker(cluster)?;
     if cluster.spec.paused_until.as_deref().is_none_or(|until| until == "false") {
         let text = format!(
-            "not paused: somebody has removed the pause that {owner} set at {since:.0}, so the \
-             operators are active. Stop the tool that resets spec.pausedUntil, and repeat the \
-             command that paused the cluster; or unpause the cluster, to remove the record of that \
-             pause"
+            "{NOT_PAUSED} that {owner} set at {since:.0}, so the operators are active. If the \
+             pause is still needed, stop the tool that resets spec.pausedUntil, and repeat the \
+             command that paused the cluster. Only if it is not, unpause the cluster, to remove \
+             the record of that pause"
         );
         return Some(
             Problem::finding(Scope::Whole, text).because(Reason::Paused).since(Some(since)),

@@ -309,7 +309,7 @@ impl Row {
         self.backups.are_whole |= newest.is_some_and(Backup::has_attachment);
         let mut summary = backup_age(newest, now);
         if newest.is_some_and(|newest| !newest.unsaved_keys.is_empty()) {
-            summary.push_str(", but its encryption key is not saved");
+            summary.push_str(", but it lacks the key that decrypts the cluster's Secrets");
         }
         self.status.backups = Some(BackupStatus {
             summary,

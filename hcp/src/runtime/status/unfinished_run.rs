@@ -32,9 +32,13 @@ impl UnfinishedRun {
         };
         let remedy = command.map_or_else(
             || {
-                "repeat the interrupted command, with the version of hcpctl that ran it last, \
-                 because this version does not recognize the record of that run"
-                    .to_owned()
+                format!(
+                    "repeat the interrupted command, with the version of hcpctl that ran it last; \
+                     this version cannot tell which command that was, because it does not \
+                     recognize the saved progress in the annotation hcp/runbook of the Lease {}/{}",
+                    quote(lease.metadata.namespace.as_deref().unwrap_or_default()),
+                    quote(lease.metadata.name.as_deref().unwrap_or_default())
+                )
             },
             |command| {
                 format!(
