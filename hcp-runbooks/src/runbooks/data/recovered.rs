@@ -85,9 +85,10 @@ impl fmt::Display for Nodes {
                 hosts."
             }
             Self::Unmanaged => {
-                "The bare-metal hosts remain nodes of the cluster if they reach \
-                the new API, but no Machine manages them: the backup lacks their Agents. The \
-                NodePools stay paused, because they would provision other hosts."
+                "The bare-metal hosts remain nodes of the cluster if they reach the new API, but \
+                 no Machine manages them: the backup lacks their Agents, and the recovery cannot \
+                 recreate them. The NodePools stay paused. Unpause one only if you want it to \
+                 provision other hosts."
             }
             Self::Lost => {
                 "The nodes were virtual machines on the source management cluster, and are lost \

@@ -31,7 +31,8 @@ pub(crate) fn obstacle(sides: Sides<'_>, cluster: &Cluster) -> Decision<Option<S
     for address in &cluster.addresses.of_node_ports {
         if sides.source.node_addresses()?.as_ref().is_some_and(|own| own.contains(address)) {
             return Ok(Some(format!(
-                "the nodes connect to {address}, which is a node of the source management cluster"
+                "the nodes connect to {address} (spec.services[].nodePort.address), which is a \
+                 node of the source management cluster"
             )));
         }
     }

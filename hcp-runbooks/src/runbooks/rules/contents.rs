@@ -13,14 +13,25 @@ use crate::runbooks::data::view::roots::Cluster;
 /// Returns the objects of a whole backup. Refuses if no cluster could be rebuilt from them.
 pub(crate) fn of_cluster(reader: SideReader<'_>) -> Decision<Vec<ObjectId>> {
     let Some(cluster) = reader.cluster()? else {
-        return refuse(Refusal::NotWhole { state: "does not exist", may_pass: false });
+        return refuse(Refusal::NotWhole {
+            state: "does not exist",
+            remedy: "check its name, its namespace and the kubeconfig context",
+            may_pass: false,
+        });
     };
     if cluster.meta().is_deleted {
-        return refuse(Refusal::NotWhole { state: "is being deleted", may_pass: false });
+        return refuse(Refusal::NotWhole {
+            state: "is being deleted",
+            remedy: "keep its earlier backups if you may need the cluster again",
+            may_pass: false,
+        });
     } else if reader.lease()?.is_some() {
-        let state =
-            "has an unfinished move, restore or recovery, which must be resumed or undone first";
-        return refuse(Refusal::NotWhole { state, may_pass: true });
+        return refuse(Refusal::NotWhole {
+            state: "has an unfinished move, restore or recovery",
+            remedy: "hcpctl status shows which; wait for its end if it still runs, or else resume \
+                or undo it, and then take the backup again",
+            may_pass: true,
+        });
     }
     all_of([keys_exist(reader, cluster), workloads::etcd_has_no_shards(reader)])?;
     objects(reader)

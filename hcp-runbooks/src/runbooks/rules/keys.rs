@@ -64,7 +64,9 @@ const fn way_back(
         ),
         (false, false) => (
             None,
-            "make the missing key the backup key in spec.secretEncryption first; no Secret with this key was found",
+            "no Secret with this key was found, so first create one from your own copy of the old \
+             key (the number in an aescbc key's name is the 32-bit FNV-1 hash of the key), and \
+             make it the backup key in spec.secretEncryption",
         ),
     }
 }

@@ -136,8 +136,9 @@ impl fmt::Display for Notice {
             Self::NewerRecording(time) => write!(
                 f,
                 "NEWER DATA are recorded in the continuous backup, until {time:.0}. To keep them, \
-                 choose the restore point `latest` instead of a backup, or `last-good` if etcd has lost \
-                 data."
+                 choose the point in time `latest` instead of a backup. If etcd was emptied, or \
+                 most of its keys were deleted, before that time, choose `last-good`: the state \
+                 just before that loss."
             ),
             Self::DataChoice(warning) => write!(f, "Check the choice of data: {warning}."),
             Self::UnusableRecording(why) => {
@@ -160,9 +161,10 @@ impl fmt::Display for Notice {
             ),
             Self::FlawedEntry(entry) => write!(
                 f,
-                "{entry}. That entry in the backup store may be newer than the chosen backup. It is \
-                 unusable, so the check whether the old control plane still runs cannot take it into \
-                 account."
+                "{entry}. That entry in the backup store is unusable, and may be newer than the \
+                 chosen backup. A recent backup would show that the old control plane still runs, \
+                 but this entry cannot be checked for that: make sure yourself that the old \
+                 control plane is off."
             ),
             Self::Unsaved(gap) => gap.fmt(f),
             Self::NeverRun(platform) => write!(
@@ -206,7 +208,10 @@ impl fmt::Display for Notice {
             ),
             Self::HubDetaches(name) => write!(
                 f,
-                "The hub does not manage the destination, so the multicluster engine (MCE) will delete ManagedCluster {name} there. Import the cluster on the hub of the destination afterwards. First save its labels:\n    {}",
+                "The destination is not a managed cluster of the present hub, so the multicluster \
+                 engine (MCE) will delete ManagedCluster {name} on that hub. Afterwards, import \
+                 the hosted cluster on whichever hub manages the destination. First save its \
+                 labels:\n    {}",
                 ShellCommand::new("oc get managedcluster").arg(name).words("-o yaml").on_other_cluster(OtherCluster::Hub)
             ),
             Self::HubOutOfReach => f.write_str(

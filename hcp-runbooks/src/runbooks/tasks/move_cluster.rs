@@ -290,26 +290,28 @@ impl fmt::Display for MoveCluster {
             } else {
                 writeln!(
                     f,
-                    "The store has no recipients (encryption keys), so the move takes no whole backup \
-                     (etcd plus the cluster's objects and keys). Without a whole backup, losing the \
-                     source can lose the cluster."
+                    "This move was given no recipients (public age keys that encrypt backups), so \
+                     it takes no whole backup (etcd plus the cluster's objects and keys). Without \
+                     a whole backup, losing the source can lose the cluster."
                 )?;
             }
         }
         self.notices.iter().try_for_each(|notice| writeln!(f, "{notice}"))?;
         self.write_choices(f)?;
+        let operation = if state.is_undo() { "undo" } else { "move" };
         for (pool, nodes) in
             wanted_nodes(choices, state).into_iter().filter(|(_, nodes)| *nodes > 0)
         {
             writeln!(
                 f,
-                "Ready nodes that NodePool {pool} must have before the move can finish: {nodes}."
+                "Ready nodes that NodePool {pool} must have before the {operation} can finish: {nodes}."
             )?;
         }
         if choices.give_up_source {
             writeln!(
                 f,
-                "All writes made on the source after the move stopped its control plane are lost."
+                "The source's writes up to the stop of its control plane are kept. Any later \
+                 write to its etcd, for example by an API server that was started again, is lost."
             )?;
         }
         f.write_str(if choices.give_up_destination || state.stays_given_up() {
@@ -322,8 +324,8 @@ impl fmt::Display for MoveCluster {
         } else {
             return write!(
                 f,
-                "The API is down from step {} to step {}{}. Until step {} has ended, `undo` brings the \
-                 cluster back to the source.",
+                "The API is down from step {} to step {}{}. Until step {} has ended, you can undo \
+                 the move, which brings the cluster back to the source.",
                 state.number_of(Step::StopSource),
                 state.number_of(Step::Unpublish),
                 self.estimate

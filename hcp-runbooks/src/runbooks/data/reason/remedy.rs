@@ -130,15 +130,21 @@ impl fmt::Display for Remedy {
             Self::GiveUpDestination => f.write_str(GIVE_UP),
             Self::GiveUpSource => f.write_str(GIVE_UP_SOURCE),
             Self::GiveUpEither => write!(f, "either {GIVE_UP}; or {GIVE_UP_SOURCE}"),
-            Self::SaveAndGiveUpDestination => {
-                write!(f, "save what you need from etcd on the destination, then {GIVE_UP}")
-            }
-            Self::SaveAndGiveUpSource => {
-                write!(f, "save what you need from etcd on the source, then {GIVE_UP_SOURCE}")
-            }
+            Self::SaveAndGiveUpDestination => write!(
+                f,
+                "the undo has already started the source, so keep the source: save what you need \
+                 from etcd on the destination, then {GIVE_UP}"
+            ),
+            Self::SaveAndGiveUpSource => write!(
+                f,
+                "the move can no longer be undone, so keep the destination: save what you need \
+                 from etcd on the source, then {GIVE_UP_SOURCE}"
+            ),
             Self::FinishUndoOrGiveUpSource => write!(
                 f,
-                "finish the undo, which returns the cluster to the source; or {GIVE_UP_SOURCE}"
+                "to keep the source, repeat the command that began the undo, which asks you to \
+                 give up the destination before it discards any writes there; to keep the \
+                 destination, {GIVE_UP_SOURCE}"
             ),
             Self::WriteReleaseBack(images) => {
                 write!(f, "set {images} in the spec again, and upgrade after the move")
@@ -155,17 +161,23 @@ impl fmt::Display for Remedy {
             ),
             Self::RestoreTrial(backup) => write!(
                 f,
-                "delete the Lease hcp-runbook on the source, restore the backup that this move has \
-                 taken ({backup}) there, and only then start and unpause the cluster: {BY_HAND}"
+                "do not resume this move, but end it: on the source, delete the Lease hcp-runbook \
+                 in the control-plane namespace, and restore this move's backup {} with hcpctl \
+                 restore; only then scale up what the move has stopped, and unpause the \
+                 HostedCluster; for the commands, {BY_HAND}",
+                backup.id()
             ),
             Self::RestoreOnDestination => f.write_str(
-                "delete the Lease hcp-runbook on the destination, restore the newest backup \
-                 there, and resume the move",
+                "this is the destination's etcd: on the destination, delete the Lease hcp-runbook \
+                 in the control-plane namespace, and restore the newest backup with hcpctl \
+                 restore; then resume the move",
             ),
             Self::RestoreOnSource => write!(
                 f,
-                "delete the Lease hcp-runbook on the source, scale kube-apiserver up there, \
-                 restore the newest backup, and then start and unpause the cluster: {BY_HAND}"
+                "do not repeat the undo, but end it by hand: on the source, delete the Lease \
+                 hcp-runbook in the control-plane namespace, scale kube-apiserver up, and restore \
+                 the newest backup with hcpctl restore; then scale up the other stopped \
+                 Deployments, and unpause the HostedCluster; for the commands, {BY_HAND}"
             ),
             Self::RestoreAnew => f.write_str(ANEW),
             Self::SaveVolumesAndRestoreAnew => write!(

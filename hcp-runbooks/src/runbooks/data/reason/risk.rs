@@ -146,9 +146,10 @@ reasons! {
     MemberLeft { member: String, cause: String } = "member-left" {
         place: "Pod {namespace}/{member}",
         problem: "etcd has to serve without {member}, because {cause}",
-        remedy: "after the restore, make sure that the member's pod can be scheduled; if it does \
-            not join, replace it with `hcpctl etcd repair {cluster}`, which needs a new volume; \
-            until then, one more failure can stop the API",
+        remedy: "this needs no action before the restore; afterwards, make sure that the member's \
+            pod can be scheduled; only if it then does not join, replace it with \
+            `hcpctl etcd repair {cluster}`, for which the storage class must provide a new volume; \
+            until it joins, one more failure can stop the API",
         next: [RepairEtcd],
     }
     NoWayBack { name: String, cause: Unplaced } = "undo-cannot-start" {

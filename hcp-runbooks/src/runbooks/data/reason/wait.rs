@@ -149,7 +149,8 @@ reasons! {
     }
     PodsOutdated { side: Side } = "pods-outdated" {
         place: "StatefulSet {namespace}/etcd on the {side}",
-        problem: "waiting for the pods of etcd to restart",
+        problem: "waiting for the pods of etcd to restart, which is normal; they keep the data \
+            that are now on their volumes",
     }
     PodsNotReady { side: Side, name: String, ready: i32, replicas: i32, problems: String }
     = "pods-not-ready" {
@@ -167,7 +168,8 @@ reasons! {
     StepGivenUp { cause: String } = "step-given-up" {
         place: "StatefulSet {namespace}/etcd",
         problem: "unpacking the backup in advance was abandoned, because {cause}; the operation \
-            continues, and the pods of etcd will unpack the backup themselves",
+            continues, and the pods of etcd will unpack the backup themselves, into new data \
+            directories",
     }
     CertificatesMissing = "certificates-missing" {
         place: "the Secrets in {namespace}",
@@ -214,8 +216,8 @@ reasons! {
     }
     AlarmInBackup { side: Side } = "alarm-in-backup" {
         place: "StatefulSet {namespace}/etcd on the {side}",
-        problem: "an alarm was active in etcd when the backup was taken; this program is \
-            disarming the alarm in the restored etcd",
+        problem: "an alarm, such as NOSPACE, was active in etcd when the backup was taken; the \
+            restored members have equal data, so this program disarms the alarm, and continues",
     }
     EtcdAlarm { side: Side, table: String } = "etcd-alarm" {
         place: "StatefulSet {namespace}/etcd on the {side}",
@@ -231,8 +233,9 @@ reasons! {
     }
     OldDataDown { table: String } = "old-data-down" {
         place: "StatefulSet {namespace}/etcd",
-        problem: "etcd does not serve requests",
-        remedy: "if the data from before the restore are gone, {ANEW}",
+        problem: "etcd does not serve requests yet with the data from before the restore",
+        remedy: "if this lasts, read the logs of the etcd pods, and repair the members that are \
+            down; only if the logs show that their data are gone, {ANEW}",
         details: "{table}",
         next: [RestoreAnew],
     }
@@ -291,10 +294,11 @@ reasons! {
     // Hosts
     AgentsMissing { machines: String } = "agents-missing" {
         place: "Namespace {namespace} on the destination",
-        problem: "these machines have no Agent on the destination, and would provision other \
-            bare-metal hosts: {machines}",
-        remedy: "read the log of the Assisted Service there; before multicluster engine (MCE) 2.9, \
-            that service deletes Agents that are not in its database",
+        problem: "waiting for the Agents of these machines on the destination: {machines}; the \
+            machines stay paused, so that they provision no other bare-metal hosts",
+        remedy: "if this lasts, see in the log of the Assisted Service there whether it deletes \
+            the Agents; it does so before multicluster engine (MCE) 2.9, so the destination needs \
+            MCE 2.9 or newer",
     }
     HostMustDetach { side: Side, host: String } = "host-must-detach" {
         place: "{host} on the {side}",
@@ -334,8 +338,10 @@ reasons! {
     }
     RunUnfinished = "run-unfinished" {
         place: "Lease {namespace}/hcp-runbook on the destination",
-        problem: "a move or a recovery on the destination has not finished, and may still need the source",
-        remedy: "finish that move or recovery first",
+        problem: "this step is waiting, because a move or a recovery on the destination has not \
+            finished, and may still need the source",
+        remedy: "finish that move or recovery with its own command, so that the clean-up can \
+            continue",
     }
     MachineUnadopted { machine: String } = "machine-unadopted" {
         place: "Machine {namespace}/{machine} on the destination",

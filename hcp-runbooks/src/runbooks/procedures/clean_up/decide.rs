@@ -31,7 +31,7 @@ pub(crate) enum Step {
 pub(crate) const STEPS: &[Row<Step, ()>] = &[
     row(Step::Stop, "pause and stop the old control plane, and protect its hosts", &[])
         .until("all control-plane pods except etcd's have terminated"),
-    row(Step::Remove, "remove the old cluster and its machines; instances and hosts stay", &[])
+    row(Step::Remove, "remove the old cluster and its machines (not their instances or hosts)", &[])
         .until("the nodes use the control plane on the destination, and the old objects are gone").slow(),
     row(Step::DeleteNamespace, "delete the old control-plane namespace", &[]).slow(),
 ];
@@ -120,9 +120,11 @@ fn successor(sides: Sides<'_>) -> Decision<&Cluster> {
         return not("the destination management cluster does not have the cluster");
     };
     match source.cluster()? {
-        None if source.namespace()?.as_ref().is_some_and(|old| old.removed_by.is_none()) => {
-            not("the source has the cluster's control-plane namespace, but no HostedCluster")
-        }
+        None if source.namespace()?.as_ref().is_some_and(|old| old.removed_by.is_none()) => not(
+            "the source has the cluster's control-plane namespace, but no HostedCluster that shows \
+             whose it is, so this command never deletes it (before you delete it by hand, make sure \
+             that it has no Machines, whose instances could be terminated)",
+        ),
         Some(_) if is_twin(sides, new)? => Ok(new),
         Some(old) if old.infra_id != new.infra_id || old.openshift_id != new.openshift_id => not(
             "the cluster of this name on the destination has a different infraID or OpenShift cluster id",

@@ -105,7 +105,8 @@ pub(crate) enum Guard {
 const BACKUP_VERIFIED: &str = "the backup is read back and verified";
 const PODS_ENDED: &str = "all pods have ended";
 const DATA_IN_PLACE: &str = "every member has switched its data directory to the backup's data";
-const HASHES_EQUAL: &str = "the etcd members answer, and their data hashes are equal";
+const HASHES_EQUAL: &str = "etcd's pods have restarted with the same data but without the init \
+    container hcp-restore, the members answer, and their data hashes are equal";
 const API_AVAILABLE: &str = "the API is available";
 
 const PREPARING: &[Guard] = &[SameDestination, AsExpected, SourcePaused];

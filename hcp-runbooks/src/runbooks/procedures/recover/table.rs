@@ -54,7 +54,8 @@ pub(crate) const RECOVER: &[Row] = &[
     row(Step::StartEtcd, "start etcd", &[NoCluster])
         .until("every member has switched its data directory to the backup's data").slow(),
     row(Step::RemoveScript, "start etcd again, without the backup", &[NoCluster])
-        .until("the etcd members answer, and their data hashes are equal").slow(),
+        .until("etcd's pods have restarted with the same data but without the init container \
+            hcp-restore, the members answer, and their data hashes are equal").slow(),
     row(Step::CopyMachines, "create the machines, paused", &[NoCluster, SourceSilent]).slow(),
     row(Step::StartCluster, "start the control plane", &[HasData, SignersKept])
         .until("the API is available"),
@@ -67,7 +68,9 @@ pub(crate) const RECOVER: &[Row] = &[
 #[rustfmt::skip]
 pub(super) const UNDO: &[Row] = &[
     row(Step::StopCluster, "stop the control plane", &[])
-        .until("the control plane's pods have ended, and etcd has received no write. Save the hub's ManagedCluster first: the multicluster engine (MCE) deletes it in this step"),
+        .until("the control plane's pods have ended. The undo is refused if a client has written \
+            to the recovered etcd. Save the hub's ManagedCluster first: the multicluster engine \
+            (MCE) deletes it in this step"),
     row(Step::RemoveCopies, "remove all that the recovery has created", &[])
         .until("the recovered cluster's etcd, Machines, NodePools, Secrets and ConfigMaps are gone; instances and backups stay")
         .slow(),

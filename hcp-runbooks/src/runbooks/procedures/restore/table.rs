@@ -101,7 +101,8 @@ const fn rows(add_script: &'static str, starting: &'static [Guard]) -> [Row; 10]
                 restore, or back to its old data in an undo")
             .slow(),
         row(Step::RemoveScript, "remove the restore from etcd's pods", API_DOWN)
-            .until("the etcd members answer, and their data hashes are equal")
+            .until("etcd's pods have restarted with the same data but without the init container \
+                hcp-restore, the members answer, and their data hashes are equal")
             .slow(),
         row(Step::AllowRepairs, "allow automatic repairs of etcd", starting),
         row(Step::StartServers, "start the API servers", starting)

@@ -70,7 +70,8 @@ fn has_no_run(reader: SideReader<'_>) -> Decision {
     }
     match reader.lease()? {
         Some(_) => does_not_apply(
-            "a restore, a move or a recovery is unfinished; finish or undo that run first",
+            "a restore, a move or a recovery is unfinished (hcpctl status shows which); first \
+             finish or undo it with the command that began it",
         ),
         None => Ok(()),
     }
@@ -104,7 +105,8 @@ fn adopt_machine(reader: SideReader<'_>, name: &str) -> Decision<Vec<Effect>> {
         if with_parts(machine, all).any(|part| part.counterpart(hostless.iter().copied()).is_some())
         {
             return does_not_apply(format!(
-                "Machine {name} has no Agent, and would provision another bare-metal host"
+                "Machine {name} has no Agent, so unpausing it would provision another bare-metal \
+                 host; leave it paused while its Agent is missing"
             ));
         }
     }
@@ -164,8 +166,9 @@ fn replace_volume(reader: SideReader<'_>, member: &str) -> Decision<Vec<Effect>>
     let set = etcd_set(reader)?;
     if !set.has_script || set.is_undone {
         return does_not_apply(
-            "a new volume would stay empty, because no restore is in progress to fill it, and etcd \
-             members without data could start an empty cluster",
+            "it replaces a volume only during a restore, which fills the new volume, and no \
+             restore is in progress; etcd members without data could start an empty cluster; to \
+             replace a member while etcd has a quorum, use hcpctl etcd repair",
         );
     }
     let cause = placement::unplaced_members(reader)?.into_iter().find(|(name, _)| name == member);
@@ -180,11 +183,15 @@ fn renew_certificates(reader: SideReader<'_>) -> Decision<Vec<Effect>> {
     has_no_run(reader)?;
     let changes = if reader.etcd_certificates()?.have_lost_signer {
         let operator = reader.workloads()?.deployment("control-plane-operator");
-        if reader.reconciliation()?.is_paused || operator.is_none_or(|operator| operator.ready == 0)
-        {
-            return does_not_apply(
-                "the control-plane operator is paused or down, and would issue no certificates",
-            );
+        let is_paused = reader.reconciliation()?.is_paused;
+        if is_paused || operator.is_none_or(|operator| operator.ready == 0) {
+            return does_not_apply(if is_paused {
+                "the cluster is paused, so its control-plane operator would issue no certificates; \
+                 unpause the cluster first"
+            } else {
+                "Deployment control-plane-operator has no ready pod, and would issue no \
+                 certificates; get it running first"
+            });
         }
         CERTIFICATES.map(Effect::DeleteSecret).into()
     } else if health(reader)?.revision.is_none() {

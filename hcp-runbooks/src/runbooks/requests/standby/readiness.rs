@@ -157,6 +157,12 @@ impl fmt::Display for Readiness {
             writeln!(f, "left out: {}", some_of(&self.left_out))?;
         }
         self.checked_site.iter().try_for_each(|site| writeln!(f, "checked site: {site}"))?;
+        writeln!(
+            f,
+            "DATA LOST: the last etcd writes that a recovery now would lose. AGE OF OBJECTS: the \
+             age of the saved HostedCluster, its Secrets and its Machines; a recovery would lack \
+             later changes to them."
+        )?;
         writeln!(f, "not checked: {}", self.not_checked.join(", "))
     }
 }

@@ -105,7 +105,9 @@ fn compare_objects(reader: SideReader<'_>, saved: &Inventory, found: &mut Foreca
     if live.nodes.is_empty() && live.volumes.is_empty() && !saved.nodes.is_empty() {
         // Everything would look deleted.
         let cause =
-            "etcd has no Node and no PersistentVolume objects, so it may have lost its data"
+            "the live etcd has no Node and no PersistentVolume objects to compare with the \
+             backup, so it may have lost its data; after the restore, check that the restored \
+             PersistentVolumes still have their disks, and whether Jobs run a second time"
                 .to_owned();
         found.risks.push(Risk::NotChecked { what: LIVE_OBJECTS, cause });
         return Ok(());

@@ -123,7 +123,9 @@ subject! {
     ClusterAppeared = "cluster-appeared" {
         place: "HostedCluster {cluster} on the destination",
         problem: "somebody has created {cluster} during its recovery, perhaps Argo CD",
-        remedy: "stop the tool that has created the cluster, do not delete the cluster, and {STUCK_RECOVERY}",
+        remedy: "the recovery cannot be resumed while that HostedCluster exists, but do not \
+            delete it, because its operator would delete the machines; stop the tool that has \
+            created it, and continue by hand: {STUCK_RECOVERY}",
     }
     SourceRuns { time: Timestamp } = "source-runs" {
         place: "the store",
@@ -136,8 +138,9 @@ subject! {
         place: "Secret {namespace}/{name} on the destination",
         problem: "Secret {namespace}/{name} is missing or differs from the backup, so \
                   certificates or tokens of the cluster are invalid",
-        remedy: "decrypt the backup's Kubernetes objects with `age --decrypt`, and copy the \
-            Secret's data from there",
+        remedy: "download the backup's Kubernetes objects (the file BACKUP-ID.json.age beside its \
+            snapshot in the store), decrypt them with `age --decrypt` and the private age key of \
+            this recovery, and copy the Secret's data from there",
     }
     MachinesGone { machines: String } = "machines-gone" {
         place: "Namespace {namespace} on the destination",

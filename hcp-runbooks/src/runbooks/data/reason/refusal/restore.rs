@@ -127,9 +127,11 @@ subject! {
     }
     RestoredDataWritten { since: Timestamp } = "restored-data-written" {
         place: "StatefulSet {namespace}/etcd",
-        problem: "the restore that began at {since:.0} has replaced etcd's data, and etcd has \
-            received writes since",
-        remedy: "repair the API servers and run again to finish the restore; to restore once more, {ANEW}",
+        problem: "the unfinished restore that began at {since:.0} has replaced etcd's data, and \
+            etcd has received writes since, which resuming the restore could erase; \
+            kube-apiserver does not serve now",
+        remedy: "to keep these writes, get Deployment {namespace}/kube-apiserver running and run \
+            again, which only ends the restore; to discard them, {ANEW}",
         next: [RestoreAnew],
     }
     RestoreOutdated { since: Timestamp, remedy: Remedy } = "restore-outdated" {
@@ -174,10 +176,11 @@ subject! {
     }
     LastWritesMissing = "last-writes-missing" {
         place: "StatefulSet {namespace}/etcd",
-        problem: "the members of etcd in {namespace} that answer lack the last writes, which the \
-            volume of another member may have",
-        remedy: "{ANEW}; each volume keeps the data from before the restore in a directory whose \
-            name begins with data.before-",
+        problem: "the undo cannot finish: the members of etcd in {namespace} that answer lack the \
+            last writes from before the restore, which the volume of another member may have",
+        remedy: "a backup may lack these writes too, so if you need them, first copy the old data \
+            from the volumes (the directories whose names begin with data.before-); then {ANEW}, \
+            such as the newest from before the restore",
         next: [RestoreAnew],
     }
     OldDataGone = "old-data-gone" {
@@ -200,10 +203,11 @@ subject! {
         problem: "the data of etcd member {member} cannot be backed up: {cause}",
         remedy: "choose another member, or restore a backup",
     }
-    NotWhole { state: &'static str, may_pass: bool } = "not-whole" {
+    NotWhole { state: &'static str, remedy: &'static str, may_pass: bool } = "not-whole" {
         place: "HostedCluster {cluster}",
-        problem: "the Kubernetes objects of {cluster} were not saved, because the cluster {state}",
-        remedy: "if the cluster was not found, check its name; otherwise take the backup again when the cluster runs normally",
+        problem: "no backup of {cluster} with its Kubernetes objects was taken, because the \
+            cluster {state}",
+        remedy: "{remedy}",
         next: wait_if(*may_pass),
     }
 }

@@ -50,7 +50,9 @@ subject! {
     JournalGone = "journal-gone" {
         place: "Lease {namespace}/hcp-runbook",
         problem: "Lease {namespace}/hcp-runbook with the saved progress of this restore, move or recovery is gone",
-        remedy: "unless another process has finished or undone the operation, {BY_HAND}",
+        remedy: "a process that finishes or undoes the operation deletes this Lease, so check the \
+            cluster with hcpctl status; if the operation has left anything paused or stopped, you \
+            must start it by hand: {BY_HAND}",
     }
     JournalLeft { error: String } = "journal-left" {
         place: "Lease {namespace}/hcp-runbook",
@@ -66,10 +68,10 @@ subject! {
     }
     OtherRunbook = "other-runbook" {
         place: "Lease {namespace}/hcp-runbook",
-        problem: "Lease {namespace}/hcp-runbook records an unfinished operation of another kind (a \
-            move, a restore or a recovery)",
-        remedy: "finish or undo that operation with the command and the program that began it, \
-            or {BY_HAND}",
+        problem: "Lease {namespace}/hcp-runbook records that a different kind of operation than \
+            the one you asked for is unfinished on this cluster",
+        remedy: "hcpctl status shows whether it is a move, a restore or a recovery; finish or \
+            undo it with the command that began it; if that fails, {BY_HAND}",
     }
     NothingToUndo { runbook: &'static str } = "nothing-to-undo" {
         place: "Lease {namespace}/hcp-runbook",
