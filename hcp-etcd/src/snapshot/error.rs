@@ -138,8 +138,9 @@ impl SnapshotError {
             }
             Self::DigestMismatch { .. } => {
                 "do not restore from this file: it changed after the member sent it; fetch it \
-                 again from where it is stored or take a new snapshot from a healthy member; \
-                 if it was only padded, import it as a backup"
+                 again from where it is stored or take a new snapshot from a healthy member; an \
+                 import into the backup store is safe to try: it cuts off any bytes that were \
+                 appended after the trailer, and refuses the file if the SHA-256 still differs"
             }
             Self::Damaged { .. } => {
                 "do not restore from this file; take a new snapshot from another healthy member, \

@@ -346,9 +346,9 @@ impl<'a> Place<'a> {
             return Ok(());
         }
         let problem = "have a lower revision than its old data, so clients would miss changes; \
-            the new revision is computed from the restore's start time, so check the clock and \
-            begin a new restore at the current time (library callers set the option `began`), or \
-            move the old data away and restart all clients";
+            the revision is computed from the restore's start time, and resuming a restore keeps \
+            that time; check the clock and start a new restore instead of resuming this one, or move \
+            the old data away and restart all clients";
         Err(RestoreError::Unproved {
             member: self.member.name.clone(),
             problem: problem.to_owned(),

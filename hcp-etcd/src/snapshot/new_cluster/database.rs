@@ -123,9 +123,9 @@ impl NewCluster {
             Err(self.unproved(DIFFERENT))
         } else if found.revision != self.revision || compacted != self.revision {
             Err(self.unproved(
-                "do not have the expected revision: the program that wrote them \
-                did not bump the revision and mark it as compacted as requested, so clients \
-                might not notice the restore",
+                "do not have the expected revision (bumped and marked as compacted), so clients \
+                 might not notice the restore; if this restore uses an etcdutl, that program is \
+                 at fault: restore again with the etcdutl of your etcd's version",
             ))
         } else if found.members.len() != self.members.len() || !self.members.iter().all(is_listed) {
             Err(self.unproved("belong to other members"))
