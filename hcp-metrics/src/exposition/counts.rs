@@ -77,19 +77,18 @@ impl Counts {
     pub(crate) fn histogram_warnings(&self) -> [Option<&'static str>; 2] {
         [
             self.loses_type.then_some(
-                "a renamed histogram loses its TYPE and HELP lines, so \
-                Prometheus cannot apply convert_classic_histograms_to_nhcb; if you use that \
-                setting, rename the histogram in Prometheus instead; also, the filter writes a \
-                bucket bound such as le=1 of this histogram as le=1.0, as Prometheus 3 does; if \
-                you run Prometheus 2, prevent that with the option prometheus2, or with \
-                LabelCompat::Raw in the library",
+                "each histogram that your rules rename loses its TYPE and HELP lines, so \
+                 Prometheus cannot apply convert_classic_histograms_to_nhcb; if you use that \
+                 setting, rename the histogram in Prometheus instead; also, the filter writes a \
+                 bucket bound such as le=1 of such a histogram as le=1.0, as Prometheus 3 does; \
+                 if you run Prometheus 2, prevent that with this tool's command-line option \
+                 prometheus2 (in the library: LabelCompat::Raw)",
             ),
             self.splits_native.then_some(
-                "the rules split the classic series off a native \
-                histogram, so Prometheus stores these series even if its setting \
-                always_scrape_classic_histograms is off; if the setting is on, you need not act; \
-                if it is off, a program that uses the library can avoid these series by turning \
-                off the filter's option of the same name",
+                "the rules drop or change part of a native histogram, so the filter has split the \
+                 classic series (_bucket, _sum, _count) off as separate metrics; Prometheus \
+                 stores these even if its setting always_scrape_classic_histograms is off; you \
+                 need not act, unless you do not want these series: then drop them with a rule",
             ),
         ]
     }

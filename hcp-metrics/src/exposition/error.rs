@@ -169,7 +169,13 @@ impl ErrorKind {
             Self::MissingName | Self::EmptyLabelName => {
                 "fix the rule that removes or renames the label"
             }
-            Self::InvalidStart | Self::UnknownType => {
+            Self::UnknownType => {
+                "correct the TYPE line: the Prometheus text format allows only counter, gauge, \
+                 histogram, summary and untyped; OpenMetrics has unknown in place of untyped, and \
+                 more types; a file is read as OpenMetrics if it ends with # EOF, and a response \
+                 if its Content-Type says so"
+            }
+            Self::InvalidStart => {
                 "fix the target, or check that its Content-Type names the right format"
             }
             Self::InvalidValue | Self::ExpectedLineEnd => {

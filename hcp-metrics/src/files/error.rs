@@ -36,8 +36,10 @@ pub enum FileError {
         cause: Box<CompileError>,
     },
     /// No list, or more than one, has the wanted name.
-    #[error("{matching} lists of rules match{}, but exactly one is needed; choose a list by one \
-        of these names: {}", wanted.as_ref().map_or_else(String::new, |name| format!(" {name:?}")), Printable::new(&names.join(", ")))]
+    #[error("{matching} lists of rules match{}, but exactly one is needed; {} one \
+        of these names: {}", wanted.as_ref().map_or_else(String::new, |name| format!(" {name:?}")),
+        if wanted.is_some() { "replace that name in your arguments with" } else { "choose a list by" },
+        Printable::new(&names.join(", ")))]
     Choice {
         /// The wanted name.
         wanted: Option<String>,
@@ -77,7 +79,10 @@ pub enum FileError {
         file: String,
     },
     /// All rules have a form that is not read.
-    #[error("{}", .0.to_string().trim_end())]
+    #[error(
+        "cannot continue, because no usable relabel rules were found:\n{}",
+        .0.to_string().trim_end()
+    )]
     Unsupported(Report<Lint>),
     /// All lists are rules for targets.
     #[error(

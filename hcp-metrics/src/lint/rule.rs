@@ -244,8 +244,9 @@ hcp_core::rules! {
         CanSum {
             /// The flag that names these families.
             flag: String,
-        } = "can-sum", "the rule gives several series identical labels, and these series can be \
-            summed into one", "apply the rules in the proxy, with {flag}";
+        } = "can-sum", "the rule gives several series identical labels, so Prometheus discards \
+            samples, but these series can be summed into one", "to keep their counts, apply the \
+            rules in the command hcpctl metrics proxy instead of in Prometheus, with {flag}";
         /// A family that is named for sums cannot be summed.
         CannotSum {
             /// A description of the problem.

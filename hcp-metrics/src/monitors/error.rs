@@ -16,8 +16,13 @@ pub enum MonitorError {
     Set(#[from] SreNotLoaded),
     /// HyperShift has no monitor for the component.
     #[error(
-        "HyperShift creates no ServiceMonitor or PodMonitor for {component}; scrape it with a \
-        monitor of your own"
+        "HyperShift creates no ServiceMonitor or PodMonitor for {}; scrape it with a \
+        monitor of your own",
+        if matches!(component, Component::Other) {
+            "Component::Other, which stands for any job outside the hosted control plane".to_owned()
+        } else {
+            component.to_string()
+        }
     )]
     NoMonitor {
         /// The component.

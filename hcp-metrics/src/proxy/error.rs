@@ -39,9 +39,9 @@ pub enum ScrapeError {
     /// The content type was not one of a metrics format.
     #[error(
         "the target responded with the content type `{0}`, which is not a metrics format; check \
-         the path in the target's URL; if the response does hold metrics in the text format, turn \
-         on the proxy's option prometheus2, which reads unknown content types as text, or use \
-         Endpoint::with_fallback in the library"
+         the path in the target's URL; if the response does hold metrics in the text format, \
+         restart the proxy with its command-line option prometheus2, which reads unknown content \
+         types as text (in the library: Endpoint::with_fallback)"
     )]
     ContentType(String),
     /// The content encoding was neither gzip nor identity.

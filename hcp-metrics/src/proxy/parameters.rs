@@ -19,8 +19,10 @@ pub(super) fn forwarded<'q>(
     warning.call_once(|| {
         let effect = match allowed {
             Some(_) => {
-                "is refused, so the scrape fails; add it to the parameters that the proxy \
-                forwards, or remove it from params in the scrape configuration"
+                "is refused, so the scrape fails; remove it from params in the scrape \
+                 configuration, or restart the proxy with the command-line option that forwards a \
+                 query parameter (see the proxy's help; in the library: \
+                 Endpoint::with_parameters)"
             }
             None => "is ignored; remove it from the scrape",
         };

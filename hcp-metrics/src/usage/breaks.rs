@@ -152,9 +152,10 @@ impl Breaks {
             let names = self.for_targets.join(", ");
             writeln!(
                 f,
-                "not checked: whether queries need targets that these jobs or rule lists may drop \
-                 or no longer discover: {}; Prometheus shows dropped targets under \
-                 \"Service discovery\"",
+                "not checked: whether queries need targets that are lost through the target \
+                 relabeling or service discovery of these jobs (or rule lists): {}; with this \
+                 configuration in Prometheus, check under \"Service discovery\" that no target \
+                 that you need is dropped or missing",
                 Printable::new(&names)
             )?;
         }
@@ -232,8 +233,9 @@ impl fmt::Display for Break {
             Harm::TargetRemoved => {
                 return write!(
                     f,
-                    "{selector}, but {rule} now lacks a target that is scraped with the base \
-                     (old) configuration"
+                    "{selector}, but {rule} now lacks a target that the base (old) configuration \
+                     scrapes, so the query loses that target's series; to find the target, \
+                     compare the job's targets in the two configurations"
                 );
             }
             Harm::MissingLabel(label) => {
@@ -248,15 +250,17 @@ impl fmt::Display for Break {
                 return write!(
                     f,
                     "{selector}, whose label {label} in {rule} differs from the base (old) \
-                     configuration"
+                     configuration, so the query may no longer find or group the same series; \
+                     compare how the two configurations set that label"
                 );
             }
             Harm::Summed => {
                 return write!(
                     f,
                     "{selector}, but in {rule} its series are summed into counters that begin at \
-                     zero, so only their rates stay correct; in the query, apply rate, irate or \
-                     increase to the metric, and sum to the result, as in sum(rate(...))"
+                     zero, so this query can get wrong values: only their rates stay correct; in \
+                     the query, apply rate, irate or increase to the metric, and sum to the \
+                     result, as in sum(rate(...))"
                 );
             }
             Harm::ScrapeFails => {
@@ -271,8 +275,8 @@ impl fmt::Display for Break {
             (0, Some(labels)) => {
                 write!(
                     f,
-                    " (not in the payload yet, but this would affect later series such as \
-                    {})",
+                    " (no effect so far: this affects only series that are not in the payload \
+                     yet, such as {})",
                     Printable::new(labels)
                 )
             }

@@ -43,8 +43,9 @@ pub(super) fn write(
         .try_for_each(|selector| writeln!(f, "  {}", Printable::new(selector)))?;
     writeln!(
         f,
-        "  if your Prometheus changes labels such as job, run this again with the target labels \
-         set to the values that Prometheus stores"
+        "  if they are meant for the payload's target, run this again, and give that target the \
+         labels that Prometheus stores for it, such as job, with the command-line option for \
+         target labels"
     )
 }
 

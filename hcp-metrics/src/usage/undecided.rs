@@ -61,12 +61,19 @@ impl fmt::Display for Undecided {
         if !matches!(self.doubt, Doubt::LabelMayDiffer(_) | Doubt::OtherUrl | Doubt::LongerInterval)
         {
             write!(f, "rule {rule} of ")?;
+        } else {
+            f.write_str("the job ")?;
         }
         write!(f, "{component} ")?;
         match &self.doubt {
             Doubt::LabelMayDiffer(label) => {
-                write!(f, "may give its label {} other values than the base (old) \
-                    configuration", Printable::new(label))
+                write!(
+                    f,
+                    "may give its label {} other values than the base (old) configuration; the \
+                     query's result can depend on that label, so check yourself that both \
+                     configurations give the job's series the same values for it",
+                    Printable::new(label)
+                )
             }
             Doubt::OtherUrl => f.write_str(
                 "scrapes another URL than in the base (old) configuration; save a payload from \
@@ -90,14 +97,18 @@ impl fmt::Display for Undecided {
                  that their other labels differ, or leave this label unchanged",
                 Printable::new(label)
             ),
-            Doubt::OtherComponent => f.write_str(
-                "would affect the metric, but it is not known whether this component exposes it, \
-                 because only another component's payload has it; repeat the check with the job \
-                 label of this component's target",
+            Doubt::OtherComponent => write!(
+                f,
+                "would affect the metric if {component} exposes it later; so far, only another \
+                 component's payload has it; to settle this, make sure that the query selects by \
+                 the label job, and repeat the check with the job of {component} in the \
+                 command-line option for target labels",
             ),
-            Doubt::NotFollowed => f.write_str("cannot be checked for series that are not in the \
-                payload but may appear later; repeat the check with a payload that has these \
-                series, or simplify the rule"),
+            Doubt::NotFollowed => f.write_str(
+                "(a relabel rule) cannot be checked for series that are not in the payload but \
+                 may appear later; repeat the check with a payload that has these series, or \
+                 rewrite that rule with fixed label names and a simpler regex",
+            ),
         }
     }
 }

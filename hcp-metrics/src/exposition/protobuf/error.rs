@@ -27,7 +27,9 @@ pub enum ProtobufErrorKind {
     Truncated,
     /// A family whose name is missing, or whose name or type follows a metric.
     #[error(
-        "a family must have its name and type before its metrics; fix the target, or scrape it as text"
+        "in protobuf, a metric family must have its name and type before its metrics; fix the \
+         target, or make Prometheus ask for text: set the job's scrape_protocols to a list \
+         without PrometheusProto"
     )]
     LateHeader,
     /// A metric that is longer than `max_line_bytes`. Its name and labels count once for each bucket.
