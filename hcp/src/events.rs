@@ -98,8 +98,10 @@ pub enum Reason {
 #[non_exhaustive]
 pub enum EventError {
     /// The subject does not exist.
-    #[error("no Event was written to record this action, because there is no {0} to attach it to; \
-        the missing Event does not affect the action")]
+    #[error(
+        "no Event was written to record this action, because there is no {0} to attach it to; \
+        the missing Event does not affect the action"
+    )]
     NoSubject(String),
     /// A permission is missing.
     #[error(

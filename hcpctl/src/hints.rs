@@ -203,10 +203,12 @@ fn of_refusal(refusal: &RestoreRefusal) -> Vec<String> {
             let mut hints = vec![SAVE_SURVIVOR.to_owned(), IGNORE_SURVIVOR.to_owned()];
             if *follows_older_restore {
                 let last_good = with_switches("--at last-good --anew", &["at", "backup", "anew"]);
-                hints.push(format!("the previous restore of this etcd left out good data that \
+                hints.push(format!(
+                    "the previous restore of this etcd left out good data that \
                     the store still has; if that was a mistake, use neither flag above: to start \
                     a new restore from the good data, and lose what was written since on top of \
-                    the outdated data, {last_good}"));
+                    the outdated data, {last_good}"
+                ));
             }
             return hints;
         }
@@ -262,12 +264,15 @@ fn of_refusal(refusal: &RestoreRefusal) -> Vec<String> {
         RestoreRefusal::OtherRestore { .. }
         | RestoreRefusal::DataChanged { .. }
         | RestoreRefusal::RestoredEarlier { .. } => {
-            "to start a new restore, add --anew; if you restore host by host, add it on every host".to_owned()
+            "to start a new restore, add --anew; if you restore host by host, add it on every host"
+                .to_owned()
         }
         RestoreRefusal::UnknownMember { .. } => {
             "to list all members, add --initial-cluster NAME=PEER-URL,…".to_owned()
         }
-        RestoreRefusal::UnknownOwner { .. } => "to name the user that runs etcd, add --owner USER".to_owned(),
+        RestoreRefusal::UnknownOwner { .. } => {
+            "to name the user that runs etcd, add --owner USER".to_owned()
+        }
         _ => return Vec::new(),
     };
     vec![hint]

@@ -163,8 +163,10 @@ pub(super) async fn in_time<T>(
 ) -> Result<T, LogbookError> {
     let answer = tokio::time::timeout(PATIENCE, answer).await;
     answer.unwrap_or_else(|_| {
-        let problem = format!("its store (on Kubernetes, a Lease in the API server; elsewhere, usually a directory) \
-             did not answer within {PATIENCE:?}");
+        let problem = format!(
+            "its store (on Kubernetes, a Lease in the API server; elsewhere, usually a directory) \
+             did not answer within {PATIENCE:?}"
+        );
         Err(LogbookError::unavailable(problem))
     })
 }

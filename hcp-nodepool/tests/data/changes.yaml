@@ -106,7 +106,7 @@ cases:
     expect: "rolls 12 nodes of workers: spec.platform.aws.rootVolume.size changed in NodePool workers"
   - name: tags of AWS
     pool: {spec: {platform: {aws: {resourceTags: [{key: team, value: a}]}}}}
-    expect: "may roll 12 nodes of workers: AWS tags, whose change replaces machines if the HyperShift operator is older than mid-2025, changed in NodePool workers (the effect is not known)"
+    expect: "may roll 12 nodes of workers: AWS tags, whose change replaces machines if the HyperShift operator was built before openshift/hypershift pull request 6285 of mid-2025 (this preview cannot see the operator, so check its build date), changed in NodePool workers (the effect is not known)"
   - name: an annotation that changes the machines
     pool: {metadata: {annotations: {hypershift.openshift.io/ec2-instance-metadata-http-tokens: required}}}
     expect: 'rolls 12 nodes of workers: metadata.annotations["hypershift.openshift.io/ec2-instance-metadata-http-tokens"] changed in NodePool workers'
@@ -338,7 +338,7 @@ cases:
     expect: "rolls 12 nodes of workers: spec.pullSecret.name changed in HostedCluster prod"
   - name: a pool with nodes gets its own number
     pool: {metadata: {annotations: {hcp-nodepool/replicas: "12"}}, spec: {replicas: 0}}
-    expect: "deletes 12 nodes of workers: before the hcp-nodepool controller creates new machines, Cluster API removes all existing machines at once, because spec.replicas becomes 0 in NodePool workers; also scales to 12 nodes"
+    expect: "deletes 12 nodes of workers: Cluster API removes all existing machines at once, and only then does the hcp-nodepool controller create as many as the annotation hcp-nodepool/replicas says (to avoid this outage, use that annotation on a new pool instead), because spec.replicas becomes 0 in NodePool workers; also scales to 12 nodes"
   - name: neither replicas nor autoscaling
     pool: {spec: {replicas: null}}
     expect: "scales workers from 12 to 0 nodes: spec.replicas changed in NodePool workers"

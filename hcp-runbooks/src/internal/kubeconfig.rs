@@ -47,8 +47,9 @@ pub(crate) fn client_of(mut config: Config) -> kube::Result<Client> {
 
 fn read_kubeconfig(text: &str) -> Result<Kubeconfig, Error> {
     // The parser's own error repeats the lines around the mistake, with their secrets.
-    let kubeconfig = Kubeconfig::from_yaml(text)
-        .map_err(|_| "its kubeconfig is not valid (it cannot be parsed); correct or restore the Secret")?;
+    let kubeconfig = Kubeconfig::from_yaml(text).map_err(
+        |_| "its kubeconfig is not valid (it cannot be parsed); correct or restore the Secret",
+    )?;
     if names_files(&kubeconfig) {
         return Err("its kubeconfig is refused because it uses exec, an auth-provider or a file \
             path; embed the certificates and credentials in the kubeconfig instead"

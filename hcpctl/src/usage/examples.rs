@@ -177,8 +177,14 @@ pub(super) const SIBLINGS: &[&[(&str, &str)]] = &[
     ],
     &[
         ("accept", "To silence the alert for a known problem of a hosted cluster for a while"),
-        ("etcd accept", "To declare the serving etcd members' data correct, as after a manual restore"),
-        ("backup accept", "To acknowledge a data loss in the backups of \"main\"; this restores nothing"),
+        (
+            "etcd accept",
+            "To declare the serving etcd members' data correct, as after a manual restore",
+        ),
+        (
+            "backup accept",
+            "To acknowledge a data loss in the backups of \"main\"; this restores nothing",
+        ),
     ],
     &[("serve", "For hosted clusters"), ("etcd protect", "For an etcd without HyperShift")],
     &[

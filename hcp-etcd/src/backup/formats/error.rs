@@ -69,9 +69,11 @@ pub enum BackupError {
         problem: String,
     },
     /// A manifest cannot be used.
-    #[error("{object} {problem}; this backup cannot be used; move it elsewhere together with its \
+    #[error(
+        "{object} {problem}; this backup cannot be used; move it elsewhere together with its \
         snapshot (the file whose name begins with the same time), and try again without that \
-        backup")]
+        backup"
+    )]
     Manifest {
         /// The manifest.
         object: String,

@@ -220,9 +220,11 @@ impl fmt::Display for Span {
             "recorded from {from:.3} to {until:.3}: revisions {first_revision} to {last_revision}"
         )?;
         if self.breaks_off {
-            f.write_str("; later changes were recorded, but cannot be restored without a later \
+            f.write_str(
+                "; later changes were recorded, but cannot be restored without a later \
                 backup, because the next segment is MISSING (a segment is a file of recorded \
-                changes)")?;
+                changes)",
+            )?;
         }
         Ok(())
     }

@@ -142,15 +142,21 @@ impl fmt::Display for Divergence {
                 "those writes belong to a history that has diverged from the data chosen for the \
                  restore, for example because etcd lost data and then accepted new writes"
             }
-            Self::MassDeletion => "those writes were made after most keys were deleted at once, \
+            Self::MassDeletion => {
+                "those writes were made after most keys were deleted at once, \
                 and this restore goes back to before that deletion; go on only if you want to undo \
-                it",
-            Self::Restore => "those writes were made after an earlier restore of this etcd, and do \
+                it"
+            }
+            Self::Restore => {
+                "those writes were made after an earlier restore of this etcd, and do \
                 not build on the data chosen now; if you need them, stop, and restore data that \
-                has them",
-            Self::Unproved => "they may be later writes of this etcd, or come from a diverged \
+                has them"
+            }
+            Self::Unproved => {
+                "they may be later writes of this etcd, or come from a diverged \
                 history, and the store cannot tell which; if you know that they are the right \
-                data, restore them instead",
+                data, restore them instead"
+            }
         })
     }
 }

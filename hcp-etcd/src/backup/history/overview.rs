@@ -145,8 +145,10 @@ impl fmt::Display for Branches {
         }
         match &self.latest {
             Some(state) => write!(f, "a restore of `latest` chooses {state}")?,
-            None => f.write_str("a restore of `latest` is refused, because the newest data may be \
-                incomplete or wrong; to restore a backup anyway, choose it by its id")?,
+            None => f.write_str(
+                "a restore of `latest` is refused, because the newest data may be \
+                incomplete or wrong; to restore a backup anyway, choose it by its id",
+            )?,
         }
         match self.last_good.as_ref().filter(|_| self.last_good != self.latest) {
             Some(state) => write!(f, "\na restore of `last-good` chooses {state}"),

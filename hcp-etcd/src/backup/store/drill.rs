@@ -279,9 +279,14 @@ impl fmt::Display for Drill {
         let mut kinds: Vec<_> = alarms.iter().map(|alarm| alarm.kind.to_string()).collect();
         kinds.sort();
         kinds.dedup();
-        kinds.iter().try_for_each(|kind| write!(f, "\n  ALARM {kind}: the backup has this alarm, \
+        kinds.iter().try_for_each(|kind| {
+            write!(
+                f,
+                "\n  ALARM {kind}: the backup has this alarm, \
             which the drill cleared in its test etcd; after a real restore, etcd refuses writes \
-            until `etcdctl alarm disarm`"))
+            until `etcdctl alarm disarm`"
+            )
+        })
     }
 }
 

@@ -58,7 +58,8 @@ impl BackupStore {
             (_, Err(error)) | (Err(error), _) => Err(error),
             (Ok(None), Ok(_)) => {
                 let problem = "is missing, though the store has confirmed the upload; try \
-                    again".to_owned();
+                    again"
+                    .to_owned();
                 Err(BackupError::Damaged { object: path.to_string(), problem })
             }
         }

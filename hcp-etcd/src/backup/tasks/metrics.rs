@@ -47,8 +47,7 @@ impl BackupMetrics {
         registry.register_with_unit("backup", help, Unit::Seconds, all.duration.clone());
         let help = "Size of the newest backup";
         registry.register_with_unit("backup_size", help, Unit::Bytes, all.size.clone());
-        let help =
-            "Kubernetes encryption-at-rest keys that the newest backup needs, but lacks. Copy each \
+        let help = "Kubernetes encryption-at-rest keys that the newest backup needs, but lacks. Copy each \
              key to a safe place, and add its name to the store setting saved_keys";
         registry.register("backup_unsaved_keys", help, all.unsaved_keys.clone());
         registry.register("backup_failures", "Backups that failed", all.failures.clone());

@@ -68,8 +68,10 @@ impl Layout<'_> {
         Some(member.map_err(unusable)?)
             .filter(|member| names_pod(&member.client_url, name))
             .ok_or_else(|| {
-                format!("has no client URL for the pod {name} in --advertise-client-urls, and no host \
-                     in its --initial-cluster entry that begins with that name")
+                format!(
+                    "has no client URL for the pod {name} in --advertise-client-urls, and no host \
+                     in its --initial-cluster entry that begins with that name"
+                )
             })
     }
 

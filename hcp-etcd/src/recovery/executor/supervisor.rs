@@ -104,9 +104,11 @@ async fn in_time<T>(
     answer: impl Future<Output = Result<T, ControlError>>,
 ) -> Result<T, ControlError> {
     timeout(limit, answer).await.unwrap_or_else(|_| {
-        let problem = format!("no answer within the timeout of {limit:?}; on Kubernetes, check the API server, then \
+        let problem = format!(
+            "no answer within the timeout of {limit:?}; on Kubernetes, check the API server, then \
              the kubelet of the member's node; elsewhere, check the member's disk and service \
-             manager");
+             manager"
+        );
         Err(ControlError::unavailable(action, member.clone(), problem))
     })
 }

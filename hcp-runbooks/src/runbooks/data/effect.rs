@@ -327,7 +327,9 @@ impl fmt::Display for Effect {
             Self::ChangeHub(cluster, change) => {
                 let verb = match change {
                     HubChange::Shield => "add deletion protection to",
-                    HubChange::Rehost => "set the move's destination as the hosting cluster in the hub's",
+                    HubChange::Rehost => {
+                        "set the move's destination as the hosting cluster in the hub's"
+                    }
                     HubChange::NoteRemoval(_) => "record the time of the source's removal on",
                     HubChange::Unshield => "remove the deletion protection from",
                 };

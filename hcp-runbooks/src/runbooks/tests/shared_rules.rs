@@ -133,7 +133,7 @@ fn a_refusal_is_retryable_if_waiting_is_the_remedy_for_each_reason() {
         Refusal::PlanOutdated,
         Refusal::AnotherRun,
         Refusal::AnotherKey { key: text() },
-        Refusal::NotWhole { state: "", may_pass: true },
+        Refusal::NotWhole { state: "", remedy: "", may_pass: true },
         Refusal::ClusterExists { is_deleted: true },
     ];
     let lasting = [

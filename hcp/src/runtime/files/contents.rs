@@ -233,7 +233,10 @@ impl Contents {
         Ok((
             time,
             known.is_some(),
-            StatusNotice::new("dump", &format!("ages and timeouts are computed as of {time:.0}, {how}")),
+            StatusNotice::new(
+                "dump",
+                &format!("ages and timeouts are computed as of {time:.0}, {how}"),
+            ),
         ))
     }
 }

@@ -40,7 +40,9 @@ pub(super) fn of(problem: &Problem) -> String {
             "The load balancer of a Service cannot be set up".to_owned()
         }
         (ProblemKind::DataLoss, ..) if worst == Reason::EtcdDown => "etcd has lost data".to_owned(),
-        (ProblemKind::DataLoss, ..) => "The newest backup was taken after etcd lost data".to_owned(),
+        (ProblemKind::DataLoss, ..) => {
+            "The newest backup was taken after etcd lost data".to_owned()
+        }
         _ if problem.text.starts_with(super::objects::NOT_PAUSED) => {
             "Somebody has removed the pause of the cluster".to_owned()
         }

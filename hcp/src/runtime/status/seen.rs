@@ -220,7 +220,9 @@ impl Part {
             Self::Logins => ("logins", "logins and routes"),
             Self::Machines => ("machines", "machines"),
             Self::Runs => ("runs", "unfinished restores, moves and recoveries"),
-            Self::Deadlines => ("deadlines", "whether a rollout or other ongoing change is overdue"),
+            Self::Deadlines => {
+                ("deadlines", "whether a rollout or other ongoing change is overdue")
+            }
             Self::Conditions => ("conditions", "conditions with the status Unknown"),
             Self::NewerConditions => ("newer-conditions", "conditions of newer releases"),
             Self::Karpenter => ("karpenter", "the nodes of Karpenter"),

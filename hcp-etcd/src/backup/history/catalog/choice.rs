@@ -115,10 +115,15 @@ impl BackupCatalog {
             .clone()
             .or_else(|| recorded_ranges.into_iter().find(has_same_state));
         let mut found = found.ok_or_else(|| {
- let id = restore_point.backup.id();
- not_recorded(format!("the backup {id} is newer than all recorded changes, so there are no changes \
-     to add to it; restore or read that backup directly, by its id"), None)
-})?;
+            let id = restore_point.backup.id();
+            not_recorded(
+                format!(
+                    "the backup {id} is newer than all recorded changes, so there are no changes \
+     to add to it; restore or read that backup directly, by its id"
+                ),
+                None,
+            )
+        })?;
         found.span.last_revision = restore_point.revision;
         Ok(found)
     }

@@ -243,9 +243,9 @@ fn a_daily_backup_is_missed_on_the_same_day() {
     let waiting = row("2026-03-02T04:59:00Z");
     assert_eq!(
         waiting.status.backups.as_ref().unwrap().summary,
-        "25 h ago, but its encryption key is not saved"
+        "25 h ago, but it lacks the key that decrypts the cluster's Secrets"
     );
-    let incomplete = "backup: its Secrets cannot be read without the encryption key key-1; take whole backups (etcd plus the cluster's objects and keys), or save the key yourself and name it in store.saved_keys";
+    let incomplete = "backup: its Secrets cannot be read without the encryption key key-1; add --whole to the command `backup take` to save the cluster's objects and keys too, or save the key yourself and name it with --saved-key (in a configuration file: backups.whole, store.saved_keys)";
     assert_eq!(waiting.attention(), [incomplete]);
     assert_eq!(waiting.finish().problems[0].reason, Reason::BackupIncomplete);
     let late = [

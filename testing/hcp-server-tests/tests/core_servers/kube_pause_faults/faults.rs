@@ -217,7 +217,7 @@ pub(super) async fn a_pause_that_somebody_ends_is_not_waited_for(env: &KubeEnv) 
     let Err(WaitError::Hopeless { missing }) = error else { panic!("{error:?}") };
     assert!(missing.to_string().contains("pause-not-set"), "{missing}");
     let unpaused = unpause(&client, &target(), &owner()).await.unwrap();
-    let shared = "NodePool clusters/b: somebody else had set pausedUntil to \"2026-01-01T12:00:00Z\", and this value stays";
+    let shared = "NodePool clusters/b: somebody else had set pausedUntil to \"2026-01-01T12:00:00Z\", and this value stays: it is older than the pause that was just released, and has no recorded owner; to end it too, remove spec.pausedUntil";
     assert_eq!(unpaused.left, [shared]);
     assert_eq!(unpaused.lost, ["HostedCluster clusters/one"]);
 }
