@@ -162,14 +162,9 @@ impl Run {
                 note(format!("warning: {warning}"));
             }
             if let Err(why) = alerts.check().await {
-                let hint = if why.to_string().contains("give a token") {
-                    "\n  hint: to give the token, add --prometheus-token-file FILE"
-                } else {
-                    ""
-                };
                 note(format!(
                     "warning: hcpctl begins no upgrade step while the alert check fails, \
-                    and the check fails now, because {why}{hint}"
+                    and the check fails now, because {why}"
                 ));
             }
             upgrader = upgrader.with_gate(move || {

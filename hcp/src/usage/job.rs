@@ -74,7 +74,7 @@ impl PrometheusApi {
                 Err(PrometheusError::Request { cause, .. }) => {
                     let remedy = "or, to do without this query, save the /metrics output of one \
                         of the job's targets to a file, and give that file as the payload instead \
-                        of the job";
+                        of the job (hcpctl: --payload JOB=FILE in place of --job JOB)";
                     return Err(failed(
                         job,
                         format!("the query {query} has failed: {cause}; {remedy}"),

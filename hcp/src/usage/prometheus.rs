@@ -72,7 +72,8 @@ impl PrometheusApi {
         if !url.username().is_empty() || url.password().is_some() || url.query().is_some() {
             return Err(PrometheusError::Setting(
                 "the URL of Prometheus has credentials or parameters; remove the user name, \
-                 password and query string from the URL; to log in, give a bearer token in a file",
+                 password and query string from the URL; to log in, give a bearer token in a file \
+                 (hcpctl: --prometheus-token-file FILE)",
             ));
         }
         let path = format!("{}/api/v1/rules", url.path().trim_end_matches('/'));
@@ -210,7 +211,10 @@ impl PrometheusApi {
             200 => {}
             400..=405 if is_optional => return Ok(Vec::new()),
             code @ (401 | 403) => {
-                return Err(format!("status {code}; give a token with the role {role}"));
+                return Err(format!(
+                    "status {code}; give a token with the role {role} (hcpctl: \
+                    --prometheus-token-file FILE)"
+                ));
             }
             code => return Err(format!("status {code}; check the URL")),
         }

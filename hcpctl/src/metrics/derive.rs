@@ -1,10 +1,10 @@
 //! `hcpctl metrics derive`
 
-use anyhow::Result;
+use anyhow::{Result, anyhow};
 use hcp::usage::ActiveSet;
 use hcp_metrics::relabel::Spelling;
 use hcp_metrics::sets::Component;
-use hcp_metrics::usage::{Usage, UserKind};
+use hcp_metrics::usage::{Usage, UsageError, UserKind};
 
 use super::needs::{Answer, Needs};
 use crate::cluster::Kube;
@@ -32,7 +32,12 @@ enum Place {
 impl Derive {
     pub(super) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
         let (usage, scrapes, live) = self.needs.read(kube, &self.job).await?;
-        let set = usage.smallest_set(&scrapes)?;
+        let set = usage.smallest_set(&scrapes).map_err(|error| match error {
+            UsageError::NotUnderstood(_) => {
+                anyhow!("{error}\n  hint: to guess the metric names, add --guess")
+            }
+            other => other.into(),
+        })?;
         let namespace = &self.needs.operator_namespace;
         let has_jobs = scrapes.iter().any(|scrape| scrape.component() == Component::Other);
         let place = self.rules_for.or_else(|| has_jobs.then_some(Place::Prometheus));

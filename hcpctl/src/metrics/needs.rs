@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::{self, BufReader};
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context as _, Result, anyhow, bail};
+use anyhow::{Context as _, Result, bail};
 use hcp::core::OPERATOR_NAMESPACE;
 use hcp::core::input::Input;
 use hcp::usage::{ActiveSet, PayloadQuery, Unfetched};
@@ -107,17 +107,7 @@ impl Needs {
         }
         if let Some(url) = &self.prometheus {
             for job in jobs {
-                let scrape = self.login.api(url)?.job_for(job, &usage).await;
-                scrapes.push(scrape.map_err(|error| {
-                    if error.to_string().contains("as the payload") {
-                        anyhow!(
-                            "{error}\n  hint: to give that file, replace --job {job} with \
-                             --payload {job}=FILE"
-                        )
-                    } else {
-                        anyhow::Error::from(error)
-                    }
-                })?);
+                scrapes.push(self.login.api(url)?.job_for(job, &usage).await?);
             }
         }
         if scrapes.is_empty() {

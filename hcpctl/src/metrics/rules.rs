@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use anyhow::Result;
+use anyhow::{Result, anyhow};
 use hcp::core::input::Input;
 use hcp_metrics::LabelCompat;
 use hcp_metrics::exposition::Sums;
@@ -81,7 +81,12 @@ impl OneList {
 
     pub(super) fn read(&self, sums: Option<Sums>) -> Result<RuleList> {
         let files = with_sums(self.target.give(self.rules.read(RuleFiles::find)?)?, sums);
-        let list = files.select(self.list.as_deref())?;
+        let list = files.select(self.list.as_deref()).map_err(|error| match error {
+            FileError::Choice { .. } => {
+                anyhow!("{error}\n  hint: to choose a list, use --list NAME")
+            }
+            other => other.into(),
+        })?;
         files.caveats(list)?.iter().for_each(note);
         Ok(list.clone())
     }

@@ -72,6 +72,24 @@ fn metrics_account_for_each_file_and_take_the_labels_of_targets() {
 }
 
 #[test]
+fn metrics_name_the_flags_for_a_list_and_for_a_guess() {
+    let derive = "metrics derive --payload etcd=all.prom --queries odd.yaml";
+    run(
+        &[
+            ("all.prom", "go_threads 9\n"),
+            ("two.yaml", "etcd: [{action: drop, sourceLabels: [__name__], regex: go_.*}]\ncvo: []"),
+            ("odd.yaml", "rules: [{alert: Busy, expr: 'go_threads >>> ('}]"),
+        ],
+        &[
+            ("metrics explain -f two.yaml go_threads", 3, "use --list NAME"),
+            ("metrics explain -f two.yaml go_threads --list etcd", 0, "dropped"),
+            (derive, 3, "add --guess"),
+            (&format!("{derive} --guess"), 0, "go_threads"),
+        ],
+    );
+}
+
+#[test]
 fn wrapped_pools_are_previewed_and_checked() {
     let template = |image: &str, kind: &str| {
         format!(
