@@ -52,7 +52,7 @@ async fn hold(client: &Client, target: &Target) -> Result {
     }
     let unpaused = unpause(client, target, &request.owner).await?;
     println!("unpaused: {}", unpaused.written.join(", "));
-    unpaused.left.iter().for_each(|left| println!("left as it is: {left}"));
+    unpaused.left.iter().for_each(|left| println!("still paused: {left}"));
     wait_unpaused(client, target, &WaitOptions::default(), now).await?;
     proof.map(drop)
 }

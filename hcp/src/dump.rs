@@ -288,9 +288,8 @@ impl Dump {
                     ),
                     _ => (
                         Some(
-                            "only the proof of its identity; the dump has what the given \
-                             kubeconfig could read, but this may be another cluster, because the \
-                             clusterID of the HostedCluster or of the ClusterVersion could not be \
+                            "the kubeconfig given for the hosted cluster was used, but this may \
+                             be another cluster: the clusterID of the HostedCluster or of the ClusterVersion could not be \
                              read",
                         ),
                         true,

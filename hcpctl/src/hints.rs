@@ -271,7 +271,7 @@ fn of_refusal(refusal: &RestoreRefusal) -> Vec<String> {
             "to list all members, add --initial-cluster NAME=PEER-URL,…".to_owned()
         }
         RestoreRefusal::UnknownOwner { .. } => {
-            "to name the user that runs etcd, add --owner USER".to_owned()
+            "to name the user that runs etcd, add --owner USER or --owner UID:GID".to_owned()
         }
         _ => return Vec::new(),
     };
@@ -306,6 +306,28 @@ fn replacing_hint(action: NextAction) -> Option<String> {
     })
 }
 
+/// Returns the hint for an action that is a command of its own.
+fn command_hint(action: NextAction) -> Option<String> {
+    let hint = match action {
+        NextAction::InspectEtcd => "run `hcpctl etcd status <CLUSTER>`",
+        NextAction::RepairEtcd => "run `hcpctl etcd repair <CLUSTER>`",
+        NextAction::TakeBackup => {
+            "run `hcpctl backup take <CLUSTER>`, with --config FILE, or with --store and the \
+             other store flags that your backups use"
+        }
+        NextAction::ListBackups => "run `hcpctl backup list <CLUSTER>`",
+        NextAction::Restore => "run `hcpctl restore <CLUSTER>`",
+        NextAction::Unpause => "run `hcpctl unpause <CLUSTER> --owner <OWNER>`",
+        NextAction::ReleaseMachines => "run `hcpctl remedy release-machines <CLUSTER>`",
+        NextAction::InspectPool => "run `hcpctl pool status <POOL>`",
+        NextAction::CollectDump => "run `hcpctl dump <CLUSTER>`",
+        NextAction::RunDoctor => "run `hcpctl doctor`",
+        // A newer library may have an action for which this program has no flag.
+        other => return replacing_hint(other).or_else(|| Some(other.to_string())),
+    };
+    Some(hint.to_owned())
+}
+
 fn hint(action: NextAction) -> Option<String> {
     let hint = match action {
         NextAction::Wait => return None,
@@ -334,7 +356,8 @@ fn hint(action: NextAction) -> Option<String> {
             "to continue without the missing nodes, add --leave-silent-nodes"
         }
         NextAction::MoveAddressesByHand => {
-            "to point DNS at the destination yourself, add --addresses-by-hand"
+            "to point the cluster's DNS names or IP addresses at the destination yourself, \
+             add --addresses-by-hand"
         }
         NextAction::SkipNetworkRestart => {
             "to continue without restarting the OVN pods, add --skip-network-restart"
@@ -345,8 +368,8 @@ fn hint(action: NextAction) -> Option<String> {
             "to name the release image for a single recovered cluster, add --release IMAGE"
         }
         NextAction::CleanUp => {
-            "to remove a twin (a second HostedCluster with the same infraID), put the twin's own \
-             namespace and name in place of the cluster, and run `hcpctl clean-up <CLUSTER> --context <CONTEXT of the twin> \
+            "to remove a twin (a second HostedCluster with the same infraID), run `hcpctl clean-up \
+             <NAMESPACE/NAME of the twin> --context <CONTEXT of the twin> \
              --to-context <CONTEXT of the cluster that stays>`"
         }
         NextAction::NameSite => {
@@ -394,21 +417,7 @@ fn hint(action: NextAction) -> Option<String> {
         NextAction::GiveHostedCluster => {
             "to collect from the hosted cluster too, add --hosted, or give its kubeconfig with --hosted-kubeconfig FILE"
         }
-        NextAction::InspectEtcd => "run `hcpctl etcd status <CLUSTER>`",
-        NextAction::RepairEtcd => "run `hcpctl etcd repair <CLUSTER>`",
-        NextAction::TakeBackup => {
-            "run `hcpctl backup take <CLUSTER>`, with --config FILE, or with --store and the \
-             other store flags that your backups use"
-        }
-        NextAction::ListBackups => "run `hcpctl backup list <CLUSTER>`",
-        NextAction::Restore => "run `hcpctl restore <CLUSTER>`",
-        NextAction::Unpause => "run `hcpctl unpause <CLUSTER> --owner <OWNER>`",
-        NextAction::ReleaseMachines => "run `hcpctl remedy release-machines <CLUSTER>`",
-        NextAction::InspectPool => "run `hcpctl pool status <POOL>`",
-        NextAction::CollectDump => "run `hcpctl dump <CLUSTER>`",
-        NextAction::RunDoctor => "run `hcpctl doctor`",
-        // A newer library may have an action for which this program has no flag.
-        other => return replacing_hint(other).or_else(|| Some(other.to_string())),
+        other => return command_hint(other),
     };
     Some(hint.to_owned())
 }

@@ -23,8 +23,9 @@ use crate::output::{Output, lines, note};
 use crate::progress::during;
 use crate::selection::{Answer, Selected, Selection};
 
-pub(crate) const CONTINUE: &str =
-    "the cluster may be partly paused; run the same command again, or `hcpctl unpause <CLUSTER>`";
+pub(crate) const CONTINUE: &str = "the pause is not confirmed, and the cluster may be partly \
+    paused; to end the pause, run `hcpctl unpause <CLUSTER>`; if the cluster still exists and \
+    you still need the pause, run the same command again";
 
 #[derive(clap::Args)]
 pub(crate) struct Pause {
@@ -127,7 +128,7 @@ impl Unpause {
             ));
         }
         let written = unpaused.written.iter().map(|object| format!("released {object}"));
-        let left = unpaused.left.iter().map(|object| format!("left as it is: {object}"));
+        let left = unpaused.left.iter().map(|object| format!("still paused: {object}"));
         let json =
             json!({ "written": unpaused.written, "left": unpaused.left, "lost": unpaused.lost });
         Answer::new(

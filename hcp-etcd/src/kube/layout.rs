@@ -43,7 +43,7 @@ impl<'a> Layout<'a> {
         });
         let found = pod.containers.iter().find(|container| container.name == name);
         let container = found.ok_or_else(|| {
-            let names: Vec<_> = pod.containers.iter().map(|it| it.name.as_str()).collect();
+            let names: Vec<_> = pod.containers.iter().map(|other| other.name.as_str()).collect();
             format!(
                 "has no container {name}, only [{}]; set the container option to the one that \
                  runs etcd",

@@ -29,8 +29,8 @@ pub enum RestoreError {
     /// Only a minority of the cluster should be restored. The others would still have the quorum, with other data.
     #[error(
         "{} would go on running with the old data, because this restore lists fewer members than \
-         a quorum of the old cluster; list and restore all members, or confirm that the other \
-         members are gone for good",
+         a quorum of the old cluster; list and restore all members, or, if the other members are \
+         gone for good, restore under member names that the old cluster did not have",
         .others.join(" and ")
     )]
     Minority {

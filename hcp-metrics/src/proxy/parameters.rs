@@ -20,9 +20,8 @@ pub(super) fn forwarded<'q>(
         let effect = match allowed {
             Some(_) => {
                 "is refused, so the scrape fails; remove it from params in the scrape \
-                 configuration, or restart the proxy with the command-line option that forwards a \
-                 query parameter (see the proxy's help; in the library: \
-                 Endpoint::with_parameters)"
+                 configuration, or restart the proxy with this name in its option \
+                 `parameter` (in the library: Endpoint::with_parameters)"
             }
             None => "is ignored; remove it from the scrape",
         };

@@ -310,9 +310,8 @@ impl<'a> Scrape<'a> {
         .map_err(|name| {
             let text = format!(
                 "the query parameter {name} is not forwarded, so the scrape is refused; remove it \
-                 from params in the scrape configuration, or restart the proxy with the \
-                 command-line option that forwards a query parameter (see the proxy's help; in \
-                 the library: Endpoint::with_parameters)"
+                 from params in the scrape configuration, or restart the proxy with this name in its option \
+                 `parameter` (in the library: Endpoint::with_parameters)"
             );
             Refusal::new("parameter", StatusCode::BAD_REQUEST, text)
         })?;

@@ -44,8 +44,7 @@ pub(super) fn write(
     writeln!(
         f,
         "  if they are meant for the payload's target, run this again, and give that target the \
-         labels that Prometheus stores for it, such as job, with the command-line option for \
-         target labels"
+         labels that Prometheus stores for it, such as job, with the option `target-label`"
     )
 }
 

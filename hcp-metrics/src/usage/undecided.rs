@@ -58,11 +58,11 @@ impl fmt::Display for Undecided {
         let Self { user, selector, rule, .. } = self;
         let component = Printable::new(&self.list);
         write!(f, "not decided: {user} needs {selector}, and ")?;
-        if !matches!(self.doubt, Doubt::LabelMayDiffer(_) | Doubt::OtherUrl | Doubt::LongerInterval)
+        if matches!(self.doubt, Doubt::LabelMayDiffer(_) | Doubt::OtherUrl | Doubt::LongerInterval)
         {
-            write!(f, "rule {rule} of ")?;
-        } else {
             f.write_str("the job ")?;
+        } else {
+            write!(f, "rule {rule} of ")?;
         }
         write!(f, "{component} ")?;
         match &self.doubt {
@@ -101,8 +101,8 @@ impl fmt::Display for Undecided {
                 f,
                 "would affect the metric if {component} exposes it later; so far, only another \
                  component's payload has it; to settle this, make sure that the query selects by \
-                 the label job, and repeat the check with the job of {component} in the \
-                 command-line option for target labels",
+                 the label job, and repeat the check with the option `target-label` set to \
+                 job=NAME, where NAME is the job that scrapes {component}",
             ),
             Doubt::NotFollowed => f.write_str(
                 "(a relabel rule) cannot be checked for series that are not in the payload but \

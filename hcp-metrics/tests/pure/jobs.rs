@@ -127,7 +127,10 @@ fn the_summary_has_one_line_for_a_metric_and_total_losses_first() {
     let text = breaks(&job("", rules), &[vec!["m"; 50], vec!["go_threads"]].concat())
         .summary()
         .to_string();
-    assert!(text.starts_with("rule 1 of j: queries affected: 1; with a total loss: 1\n"), "{text}");
+    assert!(
+        text.starts_with("rule 1 of j: queries affected: 1; in all series that they select: 1\n"),
+        "{text}"
+    );
     assert!(text.lines().count() == 5 && text.contains("other queries: 49"), "{text}");
 }
 

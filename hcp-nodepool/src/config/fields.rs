@@ -44,9 +44,8 @@ const BY_POOL: &str = "HyperShift selects nodes by pool";
 
 /// Source: HyperShift, pull request 6285.
 const TAGS: Field = named(
-    "AWS tags, whose change replaces machines if the HyperShift operator was built before \
-     openshift/hypershift pull request 6285 of mid-2025 (this preview cannot see the operator, \
-     so check its build date),",
+    "AWS tags, whose change replaces machines if the HyperShift operator was built before mid-2025 \
+     (this preview cannot see the operator, so check its build date),",
     unknown("/spec/platform/aws/resourceTags"),
 );
 

@@ -296,7 +296,7 @@ impl Controller {
         // The client's error does not name the field.
         let text = data.to_string();
         let document = Input::from_text(&text).single().ok();
-        let path = document.and_then(|it| it.parse::<NodePool>().err()).map(|error| error.path);
+        let path = document.and_then(|pool| pool.parse::<NodePool>().err()).map(|error| error.path);
         let path = path.filter(|path| !path.steps().is_empty());
         let place = path.map_or_else(String::new, |path| format!(" in {path}"));
         let error = format!("NodePool {name} cannot be read: {cause}; correct this value{place}");

@@ -494,5 +494,5 @@ fn write_rest(f: &mut fmt::Formatter<'_>, problem: Option<&String>, count: usize
     if let Some(problem) = problem {
         write!(f, ": {problem}")?;
     }
-    if count > 1 { write!(f, " ({count} nodes are in this state)") } else { Ok(()) }
+    if count > 1 { write!(f, " ({count} nodes in all)") } else { Ok(()) }
 }

@@ -106,7 +106,7 @@ cases:
     expect: "rolls 12 nodes of workers: spec.platform.aws.rootVolume.size changed in NodePool workers"
   - name: tags of AWS
     pool: {spec: {platform: {aws: {resourceTags: [{key: team, value: a}]}}}}
-    expect: "may roll 12 nodes of workers: AWS tags, whose change replaces machines if the HyperShift operator was built before openshift/hypershift pull request 6285 of mid-2025 (this preview cannot see the operator, so check its build date), changed in NodePool workers (the effect is not known)"
+    expect: "may roll 12 nodes of workers: AWS tags, whose change replaces machines if the HyperShift operator was built before mid-2025 (this preview cannot see the operator, so check its build date), changed in NodePool workers (the effect is not known)"
   - name: an annotation that changes the machines
     pool: {metadata: {annotations: {hypershift.openshift.io/ec2-instance-metadata-http-tokens: required}}}
     expect: 'rolls 12 nodes of workers: metadata.annotations["hypershift.openshift.io/ec2-instance-metadata-http-tokens"] changed in NodePool workers'

@@ -15,6 +15,10 @@ use super::offers::Offers;
 use super::plan::{ClusterPlan, Standing};
 use super::pools::{PoolCheck, PoolUpgrade, narrowed};
 
+/// The remedy for an upgrade record that cannot be read.
+pub(super) const RECORD_REMEDY: &str =
+    "use the version of hcp that wrote the annotation, or remove the annotation";
+
 /// A readable cluster, and the result of its check.
 struct Subject<'a> {
     cluster: &'a Cluster<'a>,
@@ -44,9 +48,7 @@ pub(super) fn assess(
     match UpgradeRecord::of(object) {
         Ok(record) => plan.record = record.filter(|record| record.to == *target),
         Err(error) => {
-            let remedy =
-                "use the version of hcp that wrote the annotation, or remove the annotation"
-                    .to_owned();
+            let remedy = RECORD_REMEDY.to_owned();
             let rule = UpgradeRule::UnusableObject { cause: error.to_string(), remedy };
             let finding = Finding::refusal(JsonPath::fields("metadata.annotations"), rule);
             plan.findings.push(finding.of(format!("HostedCluster {}", plan.cluster)));

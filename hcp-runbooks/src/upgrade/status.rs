@@ -38,7 +38,9 @@ impl UpgradeStatus {
         let errors = cluster.unreadable.iter().copied().chain(cluster.hosted_cluster.err());
         let mut unreadable: Vec<_> = errors.map(ToString::to_string).collect();
         let upgrade = cluster.hosted_cluster.ok().and_then(|object| {
-            let record = UpgradeRecord::of(object).map_err(|it| unreadable.push(it.to_string()));
+            let record = UpgradeRecord::of(object).map_err(|error| {
+                unreadable.push(format!("{error}; {}", super::assess::RECORD_REMEDY))
+            });
             let pools = cluster.node_pools.iter().copied();
             Some(UpgradeProgress::new(record.ok()??, object, pools, &RolloutPolicy::default(), now))
         });

@@ -352,8 +352,8 @@ impl From<Alerts> for Gate {
                 let late = |_| {
                     vec![
                         "the check for firing alerts still runs, but it is not verified that \
-                         Prometheus has any alert that this check looks for, because Prometheus \
-                         did not answer that query in time"
+                         Prometheus has any alert that this check looks for, because the \
+                         request for its alerts has timed out; no action is needed"
                             .to_owned(),
                     ]
                 };

@@ -161,7 +161,11 @@ fn show_ends(ends: &BTreeMap<String, RunStatus>, output: Output) -> Result<Exit>
     };
     let reports = ends.iter().map(|(cluster, status)| match &status.recovered {
         Some(recovered) => format!("{cluster}: {recovered}"),
-        None if status.reasons.iter().any(|it| it.next.contains(&NextAction::LeaveSilentNodes)) => {
+        None if status
+            .reasons
+            .iter()
+            .any(|why| why.next.contains(&NextAction::LeaveSilentNodes)) =>
+        {
             format!(
                 "{cluster} is NOT recovered: {}\n  hint: to continue without the missing nodes, \
                  name {cluster} in place of --all, and add --leave-silent-nodes",

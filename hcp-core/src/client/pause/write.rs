@@ -73,7 +73,7 @@ impl<D: FnMut(&Pausable) -> Result<Option<Change>, PauseError>> Writer<D> {
             };
             match apply(api, &object.name, &change).await {
                 Ok(written) => {
-                    tracing::info!(object = described, "changed");
+                    tracing::info!(object = described, "made this change");
                     self.written.push(described);
                     return Ok(Some(identified(first, &to_json(&written, "read the answer")?)?));
                 }

@@ -79,8 +79,8 @@ impl Signer for RsaKey {
 }
 
 fn supported(is_known: bool) -> Result<()> {
-    let unknown = "`object_store` asks for an algorithm other than SHA-256 or RS256, so no request was sent; \
-         the cause is a mismatch of library versions, and not the store; update `hcp-etcd`";
+    let unknown =
+        "`object_store` asks for an algorithm other than SHA-256 or RS256; update `hcp-etcd`";
     if is_known { Ok(()) } else { Err(failed(unknown)) }
 }
 

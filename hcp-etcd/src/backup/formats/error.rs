@@ -262,8 +262,6 @@ impl From<RestoreRefusal> for BackupError {
 fn store_remedy(action: &str, reason: &str) -> &'static str {
     if reason == MERGED {
         "try again"
-    } else if reason.contains("update `hcp-etcd`") {
-        "then try again"
     } else if reason.ends_with(DENIED) && reason.contains("LocalFileSystem") {
         "check the owner and mode of the backup store's directory"
     } else if reason.ends_with(LASTING) && reason.contains("(os error ") {

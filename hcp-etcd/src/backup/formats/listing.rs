@@ -129,7 +129,8 @@ impl fmt::Display for Flawed {
             Flaw::ManifestLost => f.write_str(
                 "is missing beside its snapshot; this manifest file was deleted, or the process \
                  that wrote the backup was killed; the snapshot may be intact, but to restore from \
-                 it, first import that file as a new backup",
+                 it, first import the snapshot (the file with the same time in its name) with \
+                 `backup import`",
             ),
             Flaw::Unsigned => f.write_str(Flaw::UNSIGNED),
             Flaw::WrongSignature => f.write_str(Flaw::WRONG_SIGNATURE),

@@ -161,6 +161,21 @@ impl fmt::Display for Divergence {
     }
 }
 
+fn write_before_deletion(
+    f: &mut fmt::Formatter<'_>,
+    backup: &str,
+    time: Option<Timestamp>,
+) -> fmt::Result {
+    f.write_str(
+        "the chosen data are from before a mass deletion, and lack all writes between that \
+         deletion and the later loss of etcd's data; if the deletion was intended, choose ",
+    )?;
+    match time {
+        Some(time) => write!(f, "the moment {time} instead"),
+        None => write!(f, "the backup {} instead", backup.escape_debug()),
+    }
+}
+
 impl fmt::Display for DataWarning {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -212,18 +227,10 @@ impl fmt::Display for DataWarning {
                  {}",
                 backup.escape_debug()
             ),
-            Self::OfCopy => {
-                f.write_str("the chosen backup is of a copy (a restored etcd that runs beside the original), and not of the original etcd")
-            }
-            Self::BeforeDeletion { backup, time } => {
-                f.write_str("the chosen data are from before a mass deletion, and lack all writes between that \
-                    deletion and the later loss of etcd's data; if the deletion was intended, \
-                    choose ")?;
-                match time {
-                    Some(time) => write!(f, "the moment {time} instead"),
-                    None => write!(f, "the backup {} instead", backup.escape_debug()),
-                }
-            }
+            Self::OfCopy => f.write_str(
+                "the chosen backup is of a copy (a restored etcd that runs beside the original), and not of the original etcd",
+            ),
+            Self::BeforeDeletion { backup, time } => write_before_deletion(f, backup, *time),
             Self::OldMembersRun { peer_urls } => write!(
                 f,
                 "the old members still answer at {}, so this restore makes a COPY (a second cluster beside the old one); to move etcd to this host instead, stop the old members first, and then restore",

@@ -70,8 +70,9 @@ pub(in crate::backup) fn source<'a>(
         return Err(format!(
             "members are gone from the etcd member list, so their data cannot be compared; if you \
              have removed them on purpose, or have used --force-new-cluster, leave them out of the \
-             endpoints (for a process that keeps running, run `hcpctl backup accept <CLUSTER>` \
-             instead); otherwise repair those members first\n\
+             endpoints (if a backup service such as `etcd protect` reports this, run `hcpctl \
+             backup accept <CLUSTER>` instead, which makes it use the new member list); \
+             otherwise repair those members first\n\
              {diagnosis}"
         ));
     } else if disagree {

@@ -124,8 +124,8 @@ impl NewCluster {
         } else if found.revision != self.revision || compacted != self.revision {
             Err(self.unproved(
                 "do not have the expected revision (bumped and marked as compacted), so clients \
-                 might not notice the restore; if this restore uses an etcdutl, that program is \
-                 at fault: restore again with the etcdutl of your etcd's version",
+                 might not notice the restore; restore again, with the etcdutl of your etcd's \
+                 version",
             ))
         } else if found.members.len() != self.members.len() || !self.members.iter().all(is_listed) {
             Err(self.unproved("belong to other members"))

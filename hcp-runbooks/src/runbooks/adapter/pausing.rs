@@ -138,6 +138,6 @@ const fn outcome(written: &[String]) -> Outcome {
 /// Logs the writes here, because the engine learns only of the wait that usually follows them.
 fn report(connection: Connection<'_>, verb: &str, written: &[String]) {
     for object in written {
-        tracing::info!(target: LOG_TARGET, side = %connection.side, change = %format_args!("{verb} {object}"), "changed");
+        tracing::info!(target: LOG_TARGET, side = %connection.side, change = %format_args!("{verb} {object}"), "made this change");
     }
 }

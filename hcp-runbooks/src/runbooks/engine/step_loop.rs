@@ -88,7 +88,7 @@ async fn act(
         let outcome = failures.see(side, apply::apply(connections.to(side, run), &effect).await);
         match &outcome {
             ReadState::Known(Outcome::Changed | Outcome::BackedUp(_) | Outcome::TailSent(_)) => {
-                info!(target: LOG_TARGET, %side, change = %effect, "changed");
+                info!(target: LOG_TARGET, %side, change = %effect, "made this change");
                 if !effect.keeps_views() {
                     views.sites[side.index()] = SiteView::default();
                 }

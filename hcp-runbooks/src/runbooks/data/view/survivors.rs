@@ -175,7 +175,7 @@ impl fmt::Display for Survivors {
         match &self.backup {
             Some(Backup { revision, time, .. }) => writeln!(
                 f,
-                "  backup  revision {revision}: {} (of {time:.0})",
+                "  backup  revision {revision}: {} (the backup was taken at {time:.0})",
                 self.loss(*revision)
             )?,
             None => writeln!(f, "  backup  none")?,

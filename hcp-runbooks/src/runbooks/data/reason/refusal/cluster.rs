@@ -149,8 +149,8 @@ subject! {
     RemedyUnsafe { cause: String } = "remedy-unsafe" {
         place: "HostedCluster {cluster}",
         problem: "this repair command does not apply now: {cause}",
-        remedy: "check the arguments and the kubeconfig context; if another command suggested \
-            this repair, run that command again to see whether the repair is still needed",
+        remedy: "if another command suggested this repair, \
+            run that command again to see whether the repair is still needed",
     }
     NamespaceTerminating { name: String } = "namespace-terminating" {
         place: "Namespace {name} on the destination",

@@ -66,8 +66,7 @@ subject! {
         place: "{host} on the destination",
         problem: "the destination has {host} already",
         remedy: "the move is refused while that object exists; find out who has created it; deleting \
-            it can wipe the running host, so first protect the host (a BareMetalHost must be \
-            detached, among other steps), as {PLATFORMS} says",
+            it can wipe the running host, so first protect the host as {PLATFORMS} says",
     }
     NoAgentNamespace { agents: String } = "no-agent-namespace" {
         place: "Namespace {agents} on the destination",

@@ -91,8 +91,8 @@ subject! {
         problem: "the API of {cluster} has run on the destination, and etcd on the source was also \
             written to after the move had stopped the API there ({write}), so both sides may have \
             new writes (split brain)",
-        remedy: "two control planes may be running now, so decide at once which management cluster \
-            to keep (the control plane on the other is then stopped): {remedy}",
+        remedy: "two control planes may be running now, so act at once (this program stops the \
+            control plane on the side that you give up): {remedy}",
         next: remedy.actions(),
     }
     SignerLost { side: Side, name: String } = "signer-lost" {
