@@ -120,8 +120,8 @@ pub(crate) fn of_plain_restore(error: &anyhow::Error) -> Option<Vec<String>> {
     }
     let hint = match backup_error(error)? {
         BackupError::Restore(RestoreError::Minority { .. }) => {
-            "if the other members can never start again, you need not rename any member: just add \
-             --others-are-gone"
+            "if the other members can never start again, and you want to keep the member \
+             names, add --others-are-gone"
         }
         BackupError::Restore(RestoreError::LogElsewhere { .. }) => NAME_LOG,
         BackupError::Refused(refusal) => return Some(of_refusal(refusal)),
@@ -142,13 +142,12 @@ fn of_loss(loss: &Loss) -> Vec<String> {
     };
     vec![
         format!(
-            "to do without the keys of the mass deletion, and use the newest data from before the \
-             loss, {}",
+            "to use the newest data from before the loss, which lack the deleted keys, {}",
             with_flags(exact, &["at"])
         ),
         format!(
-            "to get those keys back, by returning to revision {} and dropping all later writes, \
-             {last_good}",
+            "to get those keys back, by going back before the mass deletion, to revision {}, and \
+             dropping all later writes, {last_good}",
             earlier.deletion.revision
         ),
         ACCEPT_LOSS.to_owned(),
@@ -232,8 +231,9 @@ fn of_refusal(refusal: &RestoreRefusal) -> Vec<String> {
             ];
         }
         RestoreRefusal::BranchUnknown { .. } => {
-            "the two clusters are the original etcd and a copy that was restored beside it; find a \
-             backup of the one that your clients use with `hcpctl backup list <CLUSTER>`, and run \
+            "the two clusters are the original etcd and a copy that was restored beside it; `hcpctl \
+             backup list <CLUSTER>` shows their backups; with the id of a backup of the production \
+             cluster, run \
              `hcpctl backup accept <CLUSTER> --backup <ID>`"
                 .to_owned()
         }

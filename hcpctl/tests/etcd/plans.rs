@@ -70,7 +70,7 @@ async fn one_remaining_host_is_restored_under_its_name() {
     let refusal = host.hosts.run(&dry_run(&alone), 3);
     host.restore(&alone, 3);
     assert!(!host.hosts.path("store/main/000001.restore").exists());
-    host.restore(&format!("{alone} {}", printed(&refusal, "start again, add ")), 0);
+    host.restore(&format!("{alone} {}", printed(&refusal, "member names, add ")), 0);
     assert_eq!(host.start().await, 3);
 }
 

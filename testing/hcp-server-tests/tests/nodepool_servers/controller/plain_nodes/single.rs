@@ -357,7 +357,7 @@ async fn a_gate_can_wait_for_the_cordon_and_cannot_delay_a_deadline() -> Result 
             .ok_or_else(|| "no cordon".to_owned())
     });
     let status = site.steps(&site.drain().with_gate(gate.clone()), 0..2).await?;
-    assert!(status.to_string().contains("use `Gate::only_after_drain`"), "{status}");
+    assert!(status.to_string().contains("`Gate::only_after_drain` one that"), "{status}");
     let status = site.steps(&site.drain().with_gate(gate.only_after_drain()), 0..2).await?;
     assert!(matches!(status, DrainStatus::Drained { .. }), "{status}");
     Ok(())
@@ -434,7 +434,7 @@ async fn a_gate_is_asked_again_after_the_drain_unless_it_opts_out() -> Result {
     assert!(!site.is_cordoned().await?);
     // This drain has evicted nothing, so it cannot have stopped the server.
     let status = site.steps(&site.drain().with_gate(gate.clone()), 0..4).await?;
-    assert!(status.to_string().contains("use `Gate::only_before_cordon`"), "{status}");
+    assert!(status.to_string().contains("`Gate::only_before_cordon` suits"), "{status}");
     assert!(
         site.drain()
             .with_gate(gate.only_before_cordon())
