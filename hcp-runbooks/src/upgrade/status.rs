@@ -39,7 +39,7 @@ impl UpgradeStatus {
         let mut unreadable: Vec<_> = errors.map(ToString::to_string).collect();
         let upgrade = cluster.hosted_cluster.ok().and_then(|object| {
             let record = UpgradeRecord::of(object).map_err(|error| {
-                unreadable.push(format!("{error}; {}", super::assess::RECORD_REMEDY))
+                unreadable.push(format!("{error}; {}", super::assess::RECORD_REMEDY));
             });
             let pools = cluster.node_pools.iter().copied();
             Some(UpgradeProgress::new(record.ok()??, object, pools, &RolloutPolicy::default(), now))
