@@ -70,8 +70,8 @@ crate::rules! {
             found: String,
         } = "pause-changed",
             "{owner} paused the object, but pausedUntil is {found} now",
-            "find out who changed pausedUntil; if you unpause the object, giving {owner} as the \
-             owner of the pause, only the annotation {MARKER_ANNOTATION} is removed";
+            "find out who changed pausedUntil; then, to remove the stale annotation \
+             {MARKER_ANNOTATION}, unpause the object as {owner}, which leaves pausedUntil as it is";
         /// `HyperShift` does not understand `pausedUntil`, and does not pause.
         Invalid {
             /// The value.

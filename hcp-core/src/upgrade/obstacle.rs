@@ -68,7 +68,7 @@ pub fn obstacle(condition: &Condition) -> Option<(Severity, &'static str)> {
             (Warning, "correct the configuration")
         }
         ("ValidReleaseInfo" | "IgnitionServerValidReleaseInfo", False) => {
-            (Warning, "use a release that has all images")
+            (Warning, "the release now in the spec lacks images; use a release that has all images")
         }
         ("EtcdDataEncryptionUpToDate", False) => {
             (Warning, "let the change of the encryption key finish")

@@ -30,7 +30,7 @@ crate::rules! {
         UnknownRule {
             /// The id.
             id: String,
-        } = "unknown-rule", "no rule has the id {id:?}",
+        } = "unknown-rule", "you asked to accept the rule {id:?}, but no rule has this id",
             "to accept a rule, use its id as a finding prints it, such as patch-downgrade";
         /// An object of the cluster cannot be read, or the input has it twice.
         UnusableObject {
@@ -161,7 +161,7 @@ crate::rules! {
         } = "pool-failed",
             "the last rollout needs attention: {state}",
             "find and fix what is wrong with the rollout of this pool; until then, other pools \
-             are not upgraded to the same release, unless you accept the rule pool-failed";
+             are not upgraded to the same release, unless you pass pool-failed as a rule to accept";
         /// The object does not prove that the last rollout is finished.
         RolloutUnproven {
             /// The checks that did not pass.
@@ -374,8 +374,8 @@ crate::rules! {
         /// On the platforms `None` and `IBMCloud`, `HyperShift` reports the version in the spec, and never looks at the nodes.
         /// The nodes of Karpenter belong to no pool, and can be pinned to an old release.
         NodesUnknown = "nodes-unknown",
-            "the nodes might not be upgraded by HyperShift, which does not report their real \
-             version either",
+            "HyperShift does not report the real version of these nodes, and may leave their \
+             upgrade to you or another tool (platform None or IBMCloud, or nodes of Karpenter)",
             "run oc get nodes in the hosted cluster, and first upgrade the nodes whose kubelet \
              would be too old for the target under Kubernetes' version skew policy";
         /// The version of the nodes is not known.
