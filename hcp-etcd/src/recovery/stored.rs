@@ -13,8 +13,8 @@ const FORMAT: u64 = 1;
 pub(crate) fn decode<T: DeserializeOwned>(json: &[u8], place: &str) -> Result<T, String> {
     let damaged = |error| {
         format!(
-            "{place} is damaged ({error}); remove it; the repair history is then lost, and the \
-             waiting time before a failed member is repaired starts again"
+            "{place} is damaged ({error}); remove only this annotation or file; the repair \
+             history is then lost, and the wait before a failed member is repaired starts again"
         )
     };
     let stored: Value = serde_json::from_slice(json).map_err(damaged)?;

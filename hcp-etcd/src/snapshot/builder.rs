@@ -152,8 +152,8 @@ fn header(id: u64, kind: u16, count: usize, overflow: usize) -> io::Result<Vec<u
 fn small<T: TryFrom<usize>>(number: usize) -> io::Result<T> {
     T::try_from(number).map_err(|_| {
         io::Error::other(
-            "a database entry exceeds a size limit of bbolt, etcd's storage format; if the \
-             restore fails in this way again, use another backup",
+            "a database entry exceeds a size limit of bbolt, etcd's storage format, so the \
+             path is not at fault; if the restore fails in this way again, use another backup",
         )
     })
 }

@@ -98,7 +98,7 @@ pub enum RestoreError {
         problem: String,
     },
     /// The operating system refused an operation.
-    #[error("cannot {operation} {}; check the path, its permissions and the disk, \
+    #[error("cannot {operation} {}; fix the cause (such as the path, its permissions or the disk), \
         and restore again before you start a member", .path.display())]
     Io {
         /// The file or directory.
