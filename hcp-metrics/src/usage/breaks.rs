@@ -266,7 +266,7 @@ impl fmt::Display for Break {
             Harm::ScrapeFails => {
                 return write!(
                     f,
-                    "{selector}, but {rule} leaves a series without a valid name, so the whole scrape fails"
+                    "{selector}, but {rule} (relabel rules count from 0) leaves a series without a valid name, so the whole scrape fails"
                 );
             }
         }

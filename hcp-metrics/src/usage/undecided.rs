@@ -86,8 +86,8 @@ impl fmt::Display for Undecided {
             Doubt::UnknownLabel(label) => write!(
                 f,
                 "drops by the label {}, but this check does not know the values of that label; \
-                 repeat the check with the labels of the target, or with a payload that has the \
-                 metric",
+                 repeat the check with the option `target-label` set to LABEL=VALUE if it is a \
+                 label of the target, or with a payload that has the metric",
                 Printable::new(label)
             ),
             Doubt::MayChange(label) => write!(f, "may change its label {}", Printable::new(label)),
