@@ -201,7 +201,7 @@ impl Feed {
         let read = read.map_err(|error| self.failed(&error))?;
         self.awaited = read.position.map(|position| position.revision);
         self.ask_for_end().await?;
-        read.position.ok_or_else(|| self.ended("the etcd user lacks permission to read all keys"))
+        read.position.ok_or_else(|| self.ended("the etcd user lacks permission to read all keys, so no further changes can be backed up or copied; grant that permission"))
     }
 
     /// Returns the granted time to live of a lease in seconds, or `None` if it has ended.

@@ -335,7 +335,7 @@ impl SetRestore {
             SetRestoreError::Stalled(
                 "no member answers, so no member's data can be saved; copy the file \
                  member/snap/db from the etcd data directory on a member's volume, and import \
-                 that file as a backup"
+                 that file as a backup with `backup import`; then restore that backup"
                     .to_owned(),
             )
         })?;
@@ -443,8 +443,8 @@ impl fmt::Display for SetRestored {
         if self.is_repeated {
             writeln!(
                 f,
-                "this command has only finished an earlier restore, and has loaded no data; to \
-                restore again, repeat the command"
+                "this command has only finished an earlier restore, so etcd has the data that were \
+                 chosen for that earlier restore; repeat the command only to restore once more"
             )?;
         }
         for member in &self.absent {

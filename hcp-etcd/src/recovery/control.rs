@@ -162,7 +162,7 @@ pub trait MemberControl: Send + Sync {
     /// Deletes data that were set aside.
     fn delete(&self, proof: &Contained) -> impl Future<Output = Result<(), ControlError>> + Send {
         let member = proof.data().member.clone();
-        let problem = "this supervisor (the code that starts and stops the members) cannot delete data; delete the data by hand";
+        let problem = "this supervisor (the code that starts and stops the members) cannot delete data; delete by hand the old copy that it has moved aside, not the data directory or volume that the member now uses";
         std::future::ready(Err(ControlError::new(ControlAction::Delete, member, problem)))
     }
 }

@@ -402,7 +402,7 @@ impl fmt::Display for Reason {
             }
             Self::HistoryLost { how } => write!(
                 f,
-                "{how}: keep every data directory; if this is an intended restore, accept the cluster as it is (its current data then counts as correct)"
+                "{how}: keep every data directory; if this is an intended restore, accept the cluster as it is (its current data then counts as correct); otherwise find the cause, and restore a backup if data are missing"
             ),
             Self::HoldsMore { member } => write!(
                 f,
@@ -414,10 +414,10 @@ impl fmt::Display for Reason {
             ),
             Self::NeverSeen { member } => write!(
                 f,
-                "{member} was never seen to serve requests in this cluster, and its data were not read: \
-                 start the member by hand if you know that its data belong to this cluster. Otherwise, \
-                 if the running members have the right data, accept the cluster as it is (its current \
-                 data then counts as correct)"
+                "this program has never seen {member} serve requests in this cluster, and has not compared its data \
+                 with the cluster's, so it does not replace them: start the member by hand (get its pod or service \
+                 running) if you know that its data belong to this cluster. Otherwise, if the running members have \
+                 the right data, accept the cluster as it is (its current data then counts as correct)"
             ),
             Self::ForeignMember { member } => write!(
                 f,
@@ -457,10 +457,10 @@ impl fmt::Display for Reason {
             }
             Self::SupervisorMistaken { member } => write!(
                 f,
-                "{member} serves requests, but the supervisor (whatever starts and stops the member) \
-                 says that it does not run, or has no data: make sure that the supervisor looks at the \
-                 right process and directory. If the data were deleted, they are lost when the member \
-                 stops: save a snapshot now"
+                "{member} serves requests, but its supervisor (such as Kubernetes or systemd) shows this \
+                 program a stopped member, or one without data: make sure that the pod or process, and the data \
+                 directory, belong to the etcd that answers at the member's client URL. If the data were deleted, \
+                 they are lost when the member stops: save a snapshot now"
             ),
             Self::KeepsExiting { member, cause: ExitCause::DiskFull, .. } => write!(
                 f,

@@ -230,7 +230,7 @@ pub enum BackupError {
         folders: [String; 2],
     },
     /// A recorder does not begin, because another cluster is being recorded under its name.
-    #[error("another cluster is being recorded into the continuous backup folder {}; give each cluster its own name in the store", folder.escape_debug())]
+    #[error("another cluster is being recorded into the continuous backup folder {}; give each cluster its own name in the store, or, if both must keep this name, its own folder at the end of the store's URL", folder.escape_debug())]
     #[non_exhaustive]
     NameInUse {
         /// The folder of that recording.

@@ -124,7 +124,8 @@ impl fmt::Display for Flawed {
             }
             Flaw::SnapshotLost => f.write_str("names a snapshot that is missing or truncated"),
             Flaw::AttachmentLost => f.write_str(
-                "has lost its attachment, so it holds only etcd data, and no other saved objects",
+                "has lost its attachment (the file with saved Kubernetes objects or other extras); \
+                 its etcd data can still be restored; take a new backup to save the rest again",
             ),
             Flaw::ManifestLost => f.write_str(
                 "is missing beside its snapshot; this manifest file was deleted, or the process \

@@ -94,7 +94,7 @@ impl StoreConfig {
             s3://BUCKET, gs://BUCKET or azure://ACCOUNT/CONTAINER, perhaps with a /FOLDER, and without credentials";
         if self.kms_key.is_some() && !self.url.starts_with("s3://") {
             return Err(refused(
-                "only S3 stores support a KMS key; encrypt with age recipients instead",
+                "only S3 stores support a KMS key; omit it, and give a recipients file (public age keys) to encrypt with age instead",
             ));
         }
         let Some((scheme, rest)) = self.url.split_once("://") else {

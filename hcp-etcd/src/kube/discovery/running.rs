@@ -24,7 +24,7 @@ impl HostedEtcd {
                 }
                 None => {
                     "etcd's member list does not match the pods; compare `etcdctl member list` \
-                     with the pods of the StatefulSet"
+                     with the pods of the StatefulSet, and look for invalid or duplicate peer URLs"
                         .to_owned()
                 }
             }

@@ -191,7 +191,7 @@ impl MemberControl for HostMember {
             return Err(ControlError::stale(action, member.clone(), "its data have changed"));
         }
         if self.memory().learner.is_some() && process.data == DataState::Present {
-            let problem = "etcd was started, but has not joined, probably because it has its old settings; stop etcd and its supervisor (systemd or the kubelet), and repeat the replacement";
+            let problem = "etcd was started, but has not joined, probably because it has its old settings (such as --initial-cluster); stop etcd and its supervisor (systemd or the kubelet), and repeat the replacement; start etcd only with the new settings that the replacement then gives";
             return Err(ControlError::new(action, member.clone(), problem));
         }
         self.check_replaceable(member).await?;

@@ -41,8 +41,8 @@ impl fmt::Display for Gap {
             }
             Self::OtherId => "the cluster has another id",
             Self::Unproved => {
-                "it could not be verified by a hash (HashKV) that etcd still has the writes in the \
-                 newest backup"
+                "a hash (HashKV) did not confirm that etcd still has the writes in the newest \
+                 backup (this alone shows no data loss: a compaction also changes the hash)"
             }
             Self::ClockStep => "the system clock has jumped",
         })
