@@ -539,9 +539,10 @@ fn handover(pool: &NodePool) -> String {
 /// The error for a machine that the controller has created, if the pool has been given to Cluster API since.
 fn orphan(machine: &DynamicObject) -> ControllerError {
     ControllerError::Refused(format!(
-        "Cluster API would not replace machine {}, because this controller has created it and no \
-         MachineSet owns it; to let this controller manage the machine again, set the annotation \
-         {REPLICAS} of the NodePool to the number of nodes; otherwise delete the machine",
+        "Cluster API would not replace machine {}, which no MachineSet owns: the hcp-nodepool \
+         controller made it before Cluster API took over the pool's machines; delete the machine, \
+         or give them back to that controller: set the NodePool's annotation {REPLICAS} to the \
+         desired size of the whole pool",
         machine.name_any()
     ))
 }

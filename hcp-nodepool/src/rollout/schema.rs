@@ -51,9 +51,10 @@ fn strategy() -> Schema {
                 replaced. Null, the default, turns this automatic repair off.")),
             "maxUnhealthy": optional(amount().into()),
             "maxDrains": optional(count("The maximum number of nodes that are drained at the same \
-                time, other pools included. The default is no limit.")),
+                time. Drains in other pools of the same hosted cluster count too, but only this \
+                pool waits. The default is no limit.")),
             "maxDrainsPerZone": optional(count("The maximum number of nodes in each zone that are \
-                drained at the same time, other pools included. The default is no limit.")),
+                drained at the same time, counted as for maxDrains. The default is no limit.")),
             "windows": { "type": "array", "items": window() },
         },
     })
