@@ -55,8 +55,9 @@ const fn way_back(
         (true, false) => (
             None,
             "the cluster's OpenShift release ignores backupKey, so make the missing key the \
-             active key in spec.secretEncryption again; no Secret with this key was found, so you \
-             must find that Secret or create it again first",
+             active key in spec.secretEncryption again; no Secret with this key was found in the \
+             HostedCluster's namespace, so first create one from your own copy of the old key (the \
+             number in an aescbc key's name is the 32-bit FNV-1 hash of the key)",
         ),
         (false, true) => (
             Some("backupKey"),

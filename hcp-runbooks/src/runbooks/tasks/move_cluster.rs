@@ -278,8 +278,9 @@ impl fmt::Display for MoveCluster {
                 let directory = bundle.directory.display();
                 writeln!(
                     f,
-                    "Each backup of the source writes a bundle (an encrypted export of the cluster's \
-                     objects and keys) to {directory}; keep the newest bundle."
+                    "With each of its backups of the source, this move writes a bundle (an encrypted \
+                     export of the cluster's objects and keys) to {directory}. Keep the newest until \
+                     the move has finished: a rescue by hand can create the objects from it."
                 )?;
             } else if *backs_up_whole {
                 writeln!(

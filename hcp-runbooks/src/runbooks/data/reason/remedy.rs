@@ -12,8 +12,8 @@ pub(super) const BY_HAND: See = See("Rescue by hand", ManualPage("RESCUE"));
 pub(super) const STUCK_RECOVERY: See = See("If a recovery cannot end", ManualPage("RECOVER"));
 pub(super) const PLATFORMS: ManualPage = ManualPage("PLATFORMS");
 pub(super) const ANEW: &str = "replace this restore by a new restore, and name the backup to use";
-pub(super) const GIVE_UP: &str = "undo and give up the destination management cluster, which \
-    discards all writes that only the destination has";
+pub(super) const GIVE_UP: &str = "undo and give up the destination's copy of this hosted \
+    cluster, which discards all writes that only the destination has";
 pub(super) const TOUCH_NOTHING: &str = "do not unpause, start or delete anything yet, because a \
     control plane on another management cluster may be managing the same nodes";
 const GIVE_UP_SOURCE: &str = "continue and give up the source management cluster, which discards writes that only the source has";

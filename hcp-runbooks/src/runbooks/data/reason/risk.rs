@@ -176,7 +176,8 @@ reasons! {
     }
     KeyRotates = "key-rotates" {
         place: "HostedCluster {cluster}",
-        problem: "the encryption key is being rotated, and the operator drops the old key when the rotation ends",
+        problem: "the encryption key is being rotated, and the operator drops the old key when the \
+            rotation ends; Secrets that a backup holds under that key are then unreadable",
         remedy: "if the cluster's API is up, wait for the end of the key rotation",
     }
     JobsRepeat { jobs: String } = "jobs-repeat" {

@@ -23,7 +23,8 @@ reasons! {
     DnsCached { side: Side } = "dns-cached" {
         place: "Deployment hypershift/external-dns on the {side}",
         problem: "no node reaches the {side}, whose external DNS may have the old records in its cache",
-        remedy: "when the old DNS records are gone, run this on the {side}",
+        remedy: "when external DNS on the other management cluster has deleted its records for the \
+            cluster's host names, run this on the {side}",
         commands on side: [restart_dns()],
     }
     // Requests
@@ -140,7 +141,7 @@ reasons! {
     MajorityGone { members: String } = "majority-gone" {
         place: "StatefulSet {namespace}/etcd",
         problem: "etcd cannot get a quorum, because {members} have lost their nodes, or lack the data",
-        remedy: "bring back the node that failed last; or {ANEW}",
+        remedy: "bring back the node that failed last among those of these members; or {ANEW}",
         next: [RestoreAnew],
     }
     NodesReturn { nodes: String } = "nodes-return" {

@@ -29,7 +29,7 @@ pub(crate) enum Step {
 
 #[rustfmt::skip]
 pub(crate) const STEPS: &[Row<Step, ()>] = &[
-    row(Step::Stop, "pause and stop the old control plane, and protect its hosts", &[])
+    row(Step::Stop, "pause and stop the old control plane, and mark its hosts to survive the removal", &[])
         .until("all control-plane pods except etcd's have terminated"),
     row(Step::Remove, "remove the old cluster and its machines (not their instances or hosts)", &[])
         .until("the nodes use the control plane on the destination, and the old objects are gone").slow(),

@@ -34,7 +34,8 @@ subject! {
     EtcdSharded { side: Side, name: String } = "etcd-sharded" {
         place: "StatefulSet {namespace}/{name} on the {side}",
         problem: "StatefulSet {namespace}/{name} is a shard of etcd, and backups do not contain shards",
-        remedy: "use HyperShift's own documented procedure for this cluster",
+        remedy: "this program does not support a sharded etcd, so use the backup and restore \
+            procedure in HyperShift's own documentation",
     }
     EtcdGone { side: Side } = "etcd-gone" {
         place: "StatefulSet {namespace}/etcd on the {side}",
@@ -46,7 +47,8 @@ subject! {
     NoEtcdContainer { side: Side } = "no-etcd-container" {
         place: "StatefulSet {namespace}/etcd on the {side}",
         problem: "StatefulSet {namespace}/etcd has no container etcd",
-        remedy: "use HyperShift's own documented procedure for this cluster",
+        remedy: "this program supports only the layout with a container of that name, so use the \
+            backup and restore procedure in HyperShift's own documentation",
     }
     EtcdUnreachable { side: Side, error: String } = "etcd-unreachable" {
         place: "StatefulSet {namespace}/etcd on the {side}",

@@ -13,7 +13,7 @@ subject! {
     }
     OtherSides = "other-sides" {
         place: "the two clients",
-        problem: "{cluster} is being moved between two other management clusters",
+        problem: "{cluster} has an unfinished move to a different destination than the one given now",
         remedy: "to resume or undo that move, name the same source and destination as at its \
             start",
     }
@@ -131,7 +131,8 @@ subject! {
         place: "the HyperShift operator on the destination",
         problem: "{cluster} cannot move: it has version {version}, and the operator of the \
             destination only supports {oldest} to {newest}",
-        remedy: "upgrade the hosted cluster or the destination's operator first",
+        remedy: "first upgrade the destination's operator if the version is above that range, or \
+            the hosted cluster if it is below",
     }
     OlderOperator { source: String, destination: String } = "older-operator" {
         place: "the HyperShift operator on the destination",

@@ -128,7 +128,7 @@ subject! {
         place: "{object}",
         problem: "a controller changes {object} continuously, so the object cannot be deleted \
             safely",
-        remedy: "stop that controller",
+        remedy: "look for that controller in metadata.managedFields of the object, and stop it",
     }
     SavedRootDamaged { map: String, key: String, error: String } = "saved-root-damaged" {
         place: "ConfigMap {namespace}/{map} on the destination",
@@ -194,7 +194,8 @@ subject! {
         place: "StatefulSet {namespace}/etcd on the source",
         problem: "it is too late to give up the destination: the undo has begun to restore the \
             destination's data on the source",
-        remedy: "undo without giving up the destination, or abandon the undo; if neither can finish, {BY_HAND}",
+        remedy: "undo without giving up the destination, which brings the cluster back to the \
+            source, or abandon the undo, which resumes the move; if neither can finish, {BY_HAND}",
         next: [AbandonUndo],
     }
     BackupUnreadable { backup: String, error: String } = "backup-unreadable" {
