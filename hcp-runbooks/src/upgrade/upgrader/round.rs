@@ -95,8 +95,8 @@ impl Upgrader {
         };
         let late = |_| {
             Err(format!(
-                "the health check before the next upgrade step has timed out after {} \
-                seconds",
+                "the configured health check (such as a check for alerts) has timed out after {} \
+                seconds; it is tried again before the next upgrade step",
                 GATE_TIMEOUT.as_secs()
             ))
         };
