@@ -74,7 +74,10 @@ pub(crate) enum Cause {
     Unreadable(String),
     #[error("{}", Printable::new(.0))]
     Certificate(String),
-    #[error("the pod {0} uses the network of its node, and is not scraped")]
+    #[error(
+        "the pod {0} uses the network of its node, and this tool does not scrape such pods; \
+         Prometheus is not affected"
+    )]
     HostNetwork(String),
     #[error(
         "no pod that the monitor selects has both an IP address and the port in the monitor's \

@@ -44,8 +44,8 @@ impl Known {
         if all.is_none() || bytes > MOST {
             output.add_gap(
                 "secrets",
-                "there are too many Secrets to redact them all; the dump may contain some of their \
-                 values",
+                "there are too many Secret values to search for them all, so some may remain \
+                 unredacted in the dump's logs and objects; review these before you share the dump",
             );
         }
         Self(all)

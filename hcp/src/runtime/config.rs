@@ -227,7 +227,7 @@ impl Config {
             );
         }
         if self.standby.is_some() && !cfg!(feature = "runbooks") {
-            return refuse("standby", "build this program with the feature runbooks");
+            return refuse("standby", "to use this key, build hcp with Cargo feature runbooks");
         }
         if self.standby.is_some() && self.store.iter().all(|store| store.identity_file.is_none()) {
             return refuse(

@@ -112,7 +112,8 @@ impl fmt::Display for ActiveSet {
             Err(cause) => {
                 writeln!(
                     f,
-                    "it is not known whether {name} has its own metrics set: {}",
+                    "it is not known whether {name} has its own metrics set (this affects only \
+                     whether HyperShift would use the rules, not the rules themselves): {}",
                     Printable::new(cause)
                 )?;
             }

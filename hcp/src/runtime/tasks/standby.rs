@@ -37,7 +37,9 @@ pub(crate) fn task(
                 board.surroundings().standby = Some(StandbyStatus::default());
                 let readiness = readiness?;
                 if readiness.clusters.is_empty() {
-                    return Err("the store has no hosted cluster; check store.url".into());
+                    return Err("the store has no backup of a hosted cluster, so no recovery \
+                        to this management cluster can be checked; check store.url"
+                        .into());
                 }
                 let mut clusters: Vec<_> =
                     readiness.clusters.iter().filter_map(|found| status(found, rpo)).collect();

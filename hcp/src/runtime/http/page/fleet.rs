@@ -25,7 +25,7 @@ pub(crate) fn fleet(fleet: &FleetStatus, filter: &Filter) -> String {
     let causes: Vec<_> = fleet.shared.iter().filter(is_shown).collect();
     let columns = ["State", "Cluster", "Version", "Rollout", "Node pools", "etcd", "Newest backup"];
     let empty = if fleet.clusters.is_empty() && fleet.standby.is_some() {
-        "No hosted cluster runs at this site."
+        "No hosted cluster runs at this site (this management cluster)."
     } else if fleet.clusters.is_empty() {
         "No hosted clusters were found."
     } else {
