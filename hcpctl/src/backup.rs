@@ -290,8 +290,8 @@ async fn list(
         note(format!("the store has no backup of {cluster}"));
     } else if backups.is_empty() {
         note(
-            "no backup is usable; before you delete one, check that you gave the right keys for the store, \
-             and that this hcpctl is not older than the version that wrote the backups",
+            "no backup is usable; before you delete one, check the trusted signing keys, if you use \
+             any (--trusted-keys-file), and that this hcpctl is not older than the version that wrote the backups",
         );
     }
     // The JSON is a list of backups, so the spans are beside it.

@@ -353,7 +353,8 @@ fn hint(action: NextAction) -> Option<String> {
         }
         NextAction::ExpectNodes => "to expect fewer nodes, add --expect-nodes POOL=NUMBER",
         NextAction::LeaveSilentNodes => {
-            "to continue without the missing nodes, add --leave-silent-nodes"
+            "to continue without the missing nodes (all nodes that send no heartbeat; their \
+             Machines stay paused), add --leave-silent-nodes"
         }
         NextAction::MoveAddressesByHand => {
             "to point the cluster's DNS names or IP addresses at the destination yourself, \

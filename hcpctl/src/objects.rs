@@ -185,7 +185,8 @@ impl History {
                 match during("finding when the deletion began", Box::pin(search)).await {
                     Ok(Some(revision)) => {
                         format!(
-                            "For the state before the namespace's deletion began, use --at {revision}."
+                            "For the state before the namespace's deletion began, use --at {revision} \
+                             with `backup get` or with a restore."
                         )
                     }
                     Ok(None) => before_line(last.revision),

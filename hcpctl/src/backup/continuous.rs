@@ -156,7 +156,7 @@ impl Fold {
         let backup =
             during("building a point-in-time backup", Box::pin(store.fold(&name, self.at))).await?;
         output.either(rows(from_ref(&backup)), &backup)?;
-        note(format!("To use this point-in-time backup, add --backup {}.", backup.id()));
+        note(format!("To restore this backup, add --backup {} to the restore.", backup.id()));
         Ok(Exit::Done)
     }
 }

@@ -84,8 +84,8 @@ impl Accept {
         {
             Some(newest) => {
                 format!(
-                    "The last backup from before the loss is kept, but the following backup \
-                     becomes the default for restores:\n{newest}"
+                    "A backup has detected that etcd lost data. The last backup from before the \
+                     loss is kept, but restores will default to the newest backup, at present:\n{newest}"
                 )
             }
             None => "The newest backup shows no loss of data that needs to be accepted. If you go \
@@ -119,9 +119,9 @@ impl Accept {
                 count); see `{list}`")
         })?;
         let plan = format!(
-            "Declare that this backup was taken from the production etcd cluster. \
-             Restores then choose that cluster's data, and any other etcd that is backed up under this name counts \
-             as a copy:\n{backup}"
+            "This command records that the backup below is from the production etcd cluster. \
+             Restores then choose that cluster's data. Any other etcd under this name counts as a \
+             copy: its backups are not deleted now, but no restore chooses them by default.\n{backup}"
         );
         let json = json!({ "cluster": backup.cluster, "cluster_id": backup.cluster_id });
         if self.consent.agree(plan, &json, output).await? {

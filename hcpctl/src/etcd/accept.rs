@@ -89,8 +89,8 @@ impl Accept {
         }
         let accepted = Box::pin(executor.accept_cluster()).await?;
         let message = format!(
-            "etcd cluster {accepted} is accepted as this cluster's etcd; the data of {} \
-            count as correct, and a repair replaces any other member",
+            "etcd cluster {accepted} is accepted as this cluster's etcd at a user's request; the \
+            data of {} count as correct, and a later repair replaces any other member",
             list(&kept)
         );
         subject.events(&management).write(Reason::EtcdAccepted, message).await;

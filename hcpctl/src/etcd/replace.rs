@@ -78,8 +78,8 @@ impl OnHost {
         let outcome = Box::pin(plan.run(&CancellationToken::new(), watch)).await?;
         if is_voter && !matches!(outcome, Outcome::Healthy(_)) {
             note(format!(
-                "{name} is replaced, and is a healthy voting member; but the health of the whole cluster could not \
-                 be confirmed"
+                "{name} is replaced, and is a healthy voting member; what follows is about the \
+                 whole cluster, whose health could not be confirmed"
             ));
         }
         let hints = match &outcome {
