@@ -13,7 +13,7 @@ subject! {
     }
     OtherSides = "other-sides" {
         place: "the two clients",
-        problem: "{cluster} has an unfinished move to a different destination than the one given now",
+        problem: "{cluster} is being moved to a different destination than the one given now",
         remedy: "to resume or undo that move, name the same source and destination as at its \
             start",
     }
