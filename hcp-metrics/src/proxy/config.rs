@@ -91,7 +91,9 @@ pub enum ConfigError {
     )]
     Component(String),
     /// The component to change does not exist.
-    #[error("there is no component `{0}`; to add it, replace the whole configuration with `set_config`")]
+    #[error(
+        "there is no component `{0}`; to add it, replace the whole configuration with `set_config`"
+    )]
     UnknownComponent(String),
     /// The URL of the target is invalid.
     #[error(

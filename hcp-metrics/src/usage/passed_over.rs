@@ -38,7 +38,9 @@ impl fmt::Display for PassReason {
         f.write_str(match self {
             Self::RuleTest => "it is a test for promtool",
             Self::OtherSource => "it does not query Prometheus",
-            Self::OtherFormat => "this one string value may hold a query, but is neither YAML nor JSON",
+            Self::OtherFormat => {
+                "this one string value may hold a query, but is neither YAML nor JSON"
+            }
             Self::NoQuery => "no query was found",
             Self::OtherLines => {
                 "some lines of the log are not queries; only those lines were \

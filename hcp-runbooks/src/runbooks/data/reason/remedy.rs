@@ -16,7 +16,8 @@ pub(super) const GIVE_UP: &str = "undo and give up the destination's copy of thi
     cluster, which discards all writes that only the destination has";
 pub(super) const TOUCH_NOTHING: &str = "do not unpause, start or delete anything yet, because a \
     control plane on another management cluster may be managing the same nodes";
-const GIVE_UP_SOURCE: &str = "continue and give up the source management cluster, which discards writes that only the source has";
+const GIVE_UP_SOURCE: &str = "continue and give up the source's copy of this hosted cluster, \
+    which discards writes that only the source has";
 
 /// A reference to a heading of the manual.
 pub(super) struct See(&'static str, ManualPage);
