@@ -40,7 +40,8 @@ pub enum OperatorError {
     /// The supported versions of this operator are not known to this crate.
     #[error(
         "this program has no built-in list of the OpenShift versions that HyperShift operator {0} \
-         supports; read them from the operator's ConfigMap {SUPPORTED_VERSIONS}"
+         supports; read the operator's ConfigMap {SUPPORTED_VERSIONS}, and pass its data to \
+         Operator::from_config_map"
     )]
     Unknown(Minor),
     /// The `ConfigMap` has no list of versions.

@@ -51,7 +51,7 @@ fn item(text: &[u8]) -> Result<&[u8], &'static str> {
     let operator = attribute.last().is_some_and(|last| b"<>~:".contains(last));
     let attribute = &attribute[..attribute.len() - usize::from(operator)];
     if attribute.is_empty() {
-        return Err("a condition of the filter has no attribute");
+        return Err("a condition of the filter lacks an attribute name, such as cn in (cn=value)");
     }
     loop {
         rest = match rest {

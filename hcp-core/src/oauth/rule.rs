@@ -179,8 +179,8 @@ crate::rules! {
         /// `HyperShift` uses one name for two volumes, and Kubernetes refuses the Deployment of the OAuth server.
         TlsVolumeClash = "tls-volume-clash",
             "HyperShift uses the same volume name for certificate and key of a BasicAuth provider, so Kubernetes refuses the Deployment of the OAuth server",
-            "remove tlsClientCert and tlsClientKey, unless your version of HyperShift gives the \
-             two volumes different names";
+            "remove tlsClientCert and tlsClientKey; this check knows no version of HyperShift in \
+             which they work, and always refuses them";
 
         /// Both organizations and teams are set.
         OrganizationsAndTeams = "organizations-and-teams",

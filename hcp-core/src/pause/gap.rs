@@ -128,7 +128,8 @@ crate::rules! {
             /// The condition at which the operator stops.
             condition: String,
         } = "pause-blocked",
-            "the operator will not unpause the control plane while {condition}",
+            "it is the later unpause that is blocked: the operator will not unpause the control \
+             plane while {condition}",
             "fix the problem that this condition reports before you unpause";
         /// The repair of etcd by `HyperShift` is not paused.
         EtcdRecovery = "pause-etcd-recovery",

@@ -30,7 +30,7 @@ pub fn obstacle(condition: &Condition) -> Option<(Severity, &'static str)> {
             (Refusal, WAIT_FOR_ETCD)
         }
         ("RolloutStalled", True) => {
-            (Warning, "resolve what the condition reports before the upgrade continues")
+            (Warning, "this alone forbids no upgrade, but fix the cause of the stall first")
         }
         // Most conditions are good, so this comes early.
         _ if condition.status == True => return None,
