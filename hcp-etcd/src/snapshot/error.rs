@@ -124,14 +124,15 @@ impl SnapshotError {
                 written by `etcdctl snapshot save`"
             }
             Self::NoTrailer { .. } => {
-                "if this is a copy of member/snap/db, or a gzip, zip or zstd file, import it as a backup; \
+                "if this is a copy of member/snap/db, or a gzip, zip or zstd file, import it \
+                 into a backup store with the subcommand `backup import` or BackupStore::import; \
                  otherwise it is truncated or padded: fetch it again from where it is stored or take a new \
                  snapshot from a healthy member"
             }
             _ if self.is_no_database() => {
                 "if this is a gzip, zip or zstd file, unpack it, or import it \
-                 as a backup; otherwise fetch it again or take a new snapshot from a \
-                 healthy member"
+                 into a backup store with the subcommand `backup import` or BackupStore::import; \
+                 otherwise fetch it again or take a new snapshot from a healthy member"
             }
             Self::Damaged { rule: Rule::BigEndian, .. } => {
                 "the file may be intact; use etcdctl and etcdutl on a machine with that byte order"

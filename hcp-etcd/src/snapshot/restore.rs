@@ -347,8 +347,9 @@ impl<'a> Place<'a> {
         }
         let problem = "have a lower revision than its old data, so clients would miss changes; \
             the revision is computed from the restore's start time, and resuming a restore keeps \
-            that time; check the clock and start a new restore instead of resuming this one, or move \
-            the old data away and restart all clients";
+            that time; check the clock and start a new restore (option `anew`) instead of resuming \
+            this one, or move the old data out of the data directory, restore again, and restart \
+            all clients";
         Err(RestoreError::Unproved {
             member: self.member.name.clone(),
             problem: problem.to_owned(),
