@@ -58,7 +58,11 @@ where
     let counts = filter.finish(&mut kept.pending)?;
     let skipped = counts.lines_skipped;
     if skipped > 0 {
-        tracing::warn!(skipped, "malformed lines of the metrics were left out");
+        tracing::warn!(
+            skipped,
+            "malformed lines of the metrics were left out, and the rest is served; to see the \
+             first such line's fault, run the subcommand `metrics filter` on the unfiltered metrics"
+        );
     }
     Ok((kept.finish()?, counts))
 }

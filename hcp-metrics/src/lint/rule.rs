@@ -110,7 +110,7 @@ hcp_core::rules! {
             /// The earlier rule.
             earlier: usize,
         } = "unreachable",
-            "rule {earlier} drops every series, so the rules after it have no effect",
+            "rule {earlier} (counted from 0) drops every series, so the rules after it have no effect",
             "correct rule {earlier}, or remove the rules after it";
         /// Earlier rules leave nothing to do for the rule.
         Shadowed {
@@ -265,13 +265,13 @@ hcp_core::rules! {
         SumsNeedProxy = "sums-need-proxy",
             "Prometheus alone does not add up series, but keeps only the first of several series \
              with identical labels",
-            "apply these rules in the metrics proxy or in the library's FilterLayer, and not in \
-             Prometheus";
+            "apply these rules with the subcommand `metrics proxy` and its option `sum` (in the \
+             library: FilterLayer), and let Prometheus scrape the result without these rules";
         /// Without a payload, the types of the summed families are not known.
         SumsUnchecked = "sums-unchecked",
             "without a payload, it was not checked whether the metrics to sum are counters or \
-             histograms with equal buckets", "repeat the check with a payload, which is the saved \
-                 output of the target's /metrics";
+             histograms with equal buckets", "save the output of the target's /metrics to a file, \
+                 and repeat the check with that file in the option `payload`";
         /// The payload exceeds a limit of its job, such as `sample_limit`.
         OverLimit {
             /// A description of the problem.

@@ -579,7 +579,9 @@ fn basic(user: &str, password: &str) -> Result<HeaderValue, ConfigError> {
             value.set_sensitive(true);
             Ok(value)
         }
-        _ => Err(ConfigError::BasicAuth("password for the target must be one line of text")),
+        _ => Err(ConfigError::BasicAuth(
+            "password for the target is empty or has several lines; it must be one line of text",
+        )),
     }
 }
 

@@ -40,7 +40,7 @@ pub enum ScrapeError {
     #[error(
         "the target responded with the content type `{0}`, which is not a metrics format; check \
          the path in the target's URL; if the response does hold metrics in the text format, \
-         restart the proxy with its command-line option prometheus2, which reads unknown content \
+         restart the proxy with its option `prometheus2` turned on, which reads unknown content \
          types as text (in the library: Endpoint::with_fallback)"
     )]
     ContentType(String),

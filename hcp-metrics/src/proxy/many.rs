@@ -159,7 +159,8 @@ impl<'a> Round<'a> {
                 component,
                 conflicts,
                 "targets of this component report different types for the same metric family; the \
-                 scrape continues with the type that was read first"
+                 scrape continues, in text formats with the type that was read first; to find the \
+                 families, compare the TYPE lines in the metrics of the targets"
             );
         }
         Ok(MergedSamples { merged, content, counts, partial: !failures.is_empty() })

@@ -161,7 +161,8 @@ impl TenantProxy {
         };
         let path = request.uri().path();
         if path != "/healthz" && !state.token.is_in(request.headers()) {
-            let text = "send the proxy's token as Authorization: Bearer";
+            let text = "send the proxy's token as Authorization: Bearer; it is in the file that \
+                metrics_proxy.token_file names in the configuration of `serve`";
             let mut answer = refuse("token", StatusCode::UNAUTHORIZED, text);
             answer.headers_mut().insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
             return answer;

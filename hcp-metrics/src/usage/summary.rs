@@ -64,7 +64,11 @@ fn write_rule(f: &mut fmt::Formatter<'_>, breaks: &[&Break]) -> fmt::Result {
     let affected = count(breaks.iter().map(|one| &one.user));
     let total =
         count(breaks.iter().filter(|one| Loss::of(one) == Loss::Total).map(|one| &one.user));
-    writeln!(f, "{rule}: queries affected: {affected}; in all series that they select: {total}")?;
+    writeln!(
+        f,
+        "{rule}: queries affected: {affected}; of these, queries with a selector whose series are \
+         all affected: {total}"
+    )?;
     let metrics = groups(breaks.iter().copied(), |one| one.selector.split('{').next());
     for same in metrics.iter().take(MOST) {
         writeln!(f, "  {}{}", same[0], others(same.iter().map(|one| &one.user)))?;
