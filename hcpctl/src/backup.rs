@@ -376,7 +376,8 @@ fn warn_of_loss(backup: &Backup) {
         ));
     } else if let Some(loss) = backup.open_loss() {
         note(format!(
-            "warning: {loss}\n  hint: to see the data from before the loss, run `{}`\n  hint: to keep the present data, run `{accept}`",
+            "warning: {loss}\n  hint: the new backup is stored, and nothing is rolled back; to see the backups from before the loss, run `{}`\n  \
+             hint: a restore now refuses to use the newest backup by default; to declare the present data correct, and end that refusal, run `{accept}`",
             list_command(&backup.cluster)
         ));
     } else if let Some(deletion) = backup.open_deletion() {

@@ -13,8 +13,8 @@ use hcp::runbooks::{RunbookError, Stopped};
 use crate::etcd::replace::{hints_for, replace_command};
 use crate::invocation;
 
-const ACCEPT_LOSS: &str = "to accept the loss instead, which restores nothing but declares the \
-    data from after the loss correct, run `hcpctl backup accept <CLUSTER>`";
+const ACCEPT_LOSS: &str = "to accept the loss instead, which restores nothing, but lets you \
+    repeat this command to use the newest data, from after the loss, run `hcpctl backup accept <CLUSTER>`";
 const NAME_LOG: &str = "to name the directory of the write-ahead log, add --wal-dir DIRECTORY";
 const SAVE_SURVIVOR: &str = "to make a backup of the surviving member, add --save-survivor";
 const IGNORE_SURVIVOR: &str =
@@ -37,8 +37,9 @@ pub(crate) fn resume_hint() -> &'static str {
 pub(crate) fn hint_after(error: &RunbookError, actions: &[NextAction]) -> &'static str {
     // The unfinished run has its backup already, and would refuse any other one.
     if actions.contains(&NextAction::NameBackup) {
-        return "To resume with the backup that was chosen at the start, repeat the original \
-            command. If you have just done so, do what the error above says";
+        return "To resume with the backup that was chosen when this operation began, repeat \
+            the command that began it, unchanged. If that very command has just printed the \
+            error above, repeating it does not help: do what the error says";
     }
     // The same command gets the same refusal, and only the remedy knows which way is still open.
     if matches!(error, RunbookError::Refused(_)) {
@@ -157,7 +158,8 @@ fn of_loss(loss: &Loss) -> Vec<String> {
 fn of_replacement(error: &ReplacementError) -> Vec<String> {
     let hint = match error {
         ReplacementError::Refused(plan) => return hints_for(&plan.reasons),
-        ReplacementError::NoQuorum { .. } => "for a restore, stop etcd on all hosts, and on each host run `hcpctl etcd restore <NAME in the store> --member <NAME> --data-dir <DIRECTORY>`".to_owned(),
+        ReplacementError::NoQuorum { .. } => "for a restore, stop etcd on all hosts, and on each host run `hcpctl etcd restore <NAME in the store> --member <NAME> --data-dir <DIRECTORY>`; \
+            the first name is the one under which this etcd's backups were taken: `hcpctl backup list` shows the names in your backup store (--store or HCP_STORE)".to_owned(),
         ReplacementError::UnknownMember { .. } | ReplacementError::OtherHost { .. } => {
             "to name the peer URL of the member on this host, add --peer-url URL".to_owned()
         }
@@ -203,10 +205,10 @@ fn of_refusal(refusal: &RestoreRefusal) -> Vec<String> {
             if *follows_older_restore {
                 let last_good = with_switches("--at last-good --anew", &["at", "backup", "anew"]);
                 hints.push(format!(
-                    "the previous restore of this etcd left out good data that \
-                    the store still has; if that was a mistake, use neither flag above: to start \
-                    a new restore from the good data, and lose what was written since on top of \
-                    the outdated data, {last_good}"
+                    "the previous restore of this etcd used outdated data: the store still has \
+                    later writes from before that restore, and neither flag above brings them \
+                    back; if that restore was a mistake, then to get them back, and lose all that \
+                    was written since that restore on top of the outdated data, {last_good}"
                 ));
             }
             return hints;

@@ -83,7 +83,8 @@ impl Pause {
         if proof.provider_runs() {
             let text = format!(
                 "the pause may be incomplete: the machine provider of {target} (Deployment \
-                 capi-provider) may still be running; only these parts are paused:"
+                 capi-provider) may still be running; before you rely on the pause, make sure \
+                 that this Deployment is scaled to zero and has no pod; only these parts are paused:"
             );
             return Answer::new(format!("{text}\n{evidence}"), &proof, Exit::Refused);
         }

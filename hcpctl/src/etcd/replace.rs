@@ -85,8 +85,9 @@ impl OnHost {
         let hints = match &outcome {
             Outcome::Refused(plan) => hints_for(&plan.reasons),
             Outcome::TimedOut(_) => vec![
-                "hcpctl has stopped waiting; to resume, run the same \
-                command again"
+                "hcpctl has stopped waiting, because its own deadline of one hour has passed; to \
+                resume, run the same command again, which continues where this one stopped, and \
+                does not replace a voting member just because it lags"
                     .to_owned(),
             ],
             _ => Vec::new(),
