@@ -8,8 +8,8 @@ use super::release_version::ReleaseVersion;
 /// The releases whose version of Kubernetes is known: 4.3 to 5.1.
 const MAPPED: RangeInclusive<Minor> = Minor::of_4(3)..=Minor::of_4(24);
 
-const NO_VERSION: &str = "a version that you gave, or that a component reports, is neither a \
-    version number nor an image with a version tag";
+const NO_VERSION: &str = "the version of the named component (or, if none is named, the target \
+    version that you gave) is neither a version number nor an image with a version tag";
 const OTHER_PRODUCT: &str = "the version is not Kubernetes 1.x, OpenShift 4.x or OpenShift 5.x";
 const NO_TAG: &str = "the image has no tag, and a digest does not show the version";
 const OTHER_TAG: &str = "the tag of the image is not a version of OpenShift or Kubernetes";
