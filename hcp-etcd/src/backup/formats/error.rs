@@ -245,7 +245,8 @@ pub enum BackupError {
     EncryptionRequired,
     /// The newest data in the store are from after a loss, so the caller must choose the data.
     #[error(
-        "{0}; choose a backup or a point in time from before the loss, or accept the loss to use the newest data anyway"
+        "{0}; choose a backup or a point in time from before the loss as this command's input, or \
+         accept the loss to use the newest data anyway; neither choice by itself changes the live etcd"
     )]
     DataLost(Box<Loss>),
     /// A restore does not begin, or cannot go on with these arguments.

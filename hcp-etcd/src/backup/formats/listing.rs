@@ -139,8 +139,9 @@ impl fmt::Display for Flawed {
                 let time = whole_seconds(self.time.unwrap_or_default());
                 write!(
                     f,
-                    "is from the future ({time}); either the time given to that backup was \
-                    wrong, or the clock of this machine is behind"
+                    "is from the future ({time}); check the clocks of this machine and of the one \
+                    that wrote the backup (an import may also have been given a wrong time); you \
+                    need not delete the backup, which works if you choose it by its id"
                 )
             }
         }

@@ -90,8 +90,9 @@ impl fmt::Display for UnprovedSeam {
         write!(
             f,
             "the continuous backup was resumed after revision {} although it could NOT be verified \
-             that etcd still had the same history; if etcd was restored during the interruption, a \
-             point-in-time restore across that revision gives wrong data",
+             that etcd still had the same history; act only if etcd was restored around that \
+             revision (`backup list` shows revisions with times): a point-in-time restore across it \
+             then gives wrong data, so use an earlier point, or a backup taken from etcd since",
             self.revision
         )
     }
@@ -180,7 +181,8 @@ impl Folded {
         let seams = self.unproved_seams.iter().flatten().map(ToString::to_string);
         let old = "an older version of this program has built this point-in-time backup without \
             checking that all its data come from the same etcd history; to get that check, build \
-            it again with this version (`backup fold`), at the same revision";
+            it again with `backup fold`, with the option `at` set to this point-in-time backup's \
+            own revision (not that of the backup it was built from)";
         let old = self.unproved_seams.is_none().then(|| old.to_owned());
         damaged.chain(foreign).chain(seams).chain(old).collect()
     }

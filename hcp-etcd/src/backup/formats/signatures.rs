@@ -46,8 +46,8 @@ impl Signatures {
             tracing::warn!(
                 target: "hcp_etcd::unchecked",
                 "the store has signed backups, but no signature is checked; to check them, give \
-                 the file with the signers' public minisign keys in the backup store's setting \
-                 `trusted_keys_file`"
+                 the file with the signers' public minisign keys in the command-line option \
+                 `trusted-keys-file` (in a configuration file: `store.trusted_keys_file`)"
             );
         }
     }

@@ -144,13 +144,15 @@ impl fmt::Display for Divergence {
             }
             Self::MassDeletion => {
                 "those writes were made after most keys were deleted at once, \
-                and this restore goes back to before that deletion; go on only if you want to undo \
-                it"
+                and this restore goes back to before that deletion; go on only to get the deleted \
+                keys back at the cost of those writes (`etcd restore` keeps a member's old files in \
+                member.old-N in its data directory)"
             }
             Self::Restore => {
                 "those writes were made after an earlier restore of this etcd, and do \
-                not build on the data chosen now; if you need them, stop, and restore data that \
-                has them"
+                not build on the data chosen now; if you need them, stop, and restore a backup that \
+                has them, by its id; to make such a backup of a stopped member, give its file \
+                member/snap/db to `backup import`"
             }
             Self::Unproved => {
                 "they may be later writes of this etcd, or come from a diverged \
@@ -190,9 +192,9 @@ impl fmt::Display for DataWarning {
             Self::LeftByRestore { began, revision } => write!(
                 f,
                 "the restore at {began:.0} has left out good data up to revision {revision}, which \
-                 the backup store still has; if that was a mistake, start a new restore (option \
-                 `anew`) from the restore point `last-good` (the newest data from before a data \
-                 loss or mass deletion)"
+                 the backup store still has; if that was a mistake, run the restore command with \
+                 the command-line option `anew` (start a new restore), and with the option `at` set \
+                 to `last-good` (the newest data from before a data loss or mass deletion)"
             ),
             Self::RestoredDataGone { began } => write!(
                 f,
@@ -239,8 +241,9 @@ impl fmt::Display for DataWarning {
             Self::AddressElsewhere { peer_url, own_member: Some(member) } => write!(
                 f,
                 "this is the host of {}, but the member to restore has the peer URL {peer_url}, \
-                 which points to another host; a restore here does not count as a restore of that \
-                 member; run this command on the host that the peer URL points to",
+                 which points to another host; a restore here still replaces the data in the given \
+                 directory (the old files are kept in member.old-N), but does not count as a restore \
+                 of that member; run this command on the host that the peer URL points to instead",
                 member.escape_debug()
             ),
             Self::AddressElsewhere { peer_url, .. } => write!(

@@ -138,8 +138,9 @@ impl fmt::Display for Branches {
         if let Some(state) = &self.before_loss {
             writeln!(
                 f,
-                "many keys were deleted at once, and etcd has lost data again later; the newest \
-                 data from before that loss, which lack the deleted keys, are in {state}; \
+                "there were two events: first many keys were deleted at once (which begins no \
+                 branch), and later etcd lost data; the newest \
+                 data from between the two, which lack the deleted keys, are in {state}; \
                  `last-good` goes back to before the deletion"
             )?;
         }

@@ -83,8 +83,8 @@ impl BackupStore {
         if SocketAddr::from_pathname(scratch.path().join(SOCKET)).is_err() {
             return Err(BackupError::Config(format!(
                 "the path of the scratch directory {} is too long for the Unix socket of the test \
-                 etcd that a drill (test restore) starts; give a shorter path in the backup \
-                 store's setting `scratch_directory`",
+                 etcd that a drill (test restore) starts; give a shorter path in the command-line \
+                 option `scratch-directory` (in a configuration file: `store.scratch_directory`)",
                 self.scratch.display()
             )));
         }

@@ -153,8 +153,8 @@ impl BackupStore {
         };
         warn!(target: "hcp_etcd::unchecked", "the import goes on, but its data {relation} the \
             history of the backup {}, although their revision is higher; they may lack keys that \
-            this backup has, so compare the two before you restore the \
-            import", good.id().escape_debug());
+            this backup has, so compare the two before you restore the import (`backup diff` \
+            compares their Kubernetes objects)", good.id().escape_debug());
         Ok(())
     }
 

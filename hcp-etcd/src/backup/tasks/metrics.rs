@@ -48,7 +48,8 @@ impl BackupMetrics {
         let help = "Size of the newest backup";
         registry.register_with_unit("backup_size", help, Unit::Bytes, all.size.clone());
         let help = "Kubernetes encryption-at-rest keys that the newest backup needs, but lacks. Copy each \
-             key to a safe place, and add its name to the store setting saved_keys";
+             key to a safe place, and give its name in the command-line option saved-key, or in \
+             store.saved_keys of the configuration file";
         registry.register("backup_unsaved_keys", help, all.unsaved_keys.clone());
         registry.register("backup_failures", "Backups that failed", all.failures.clone());
         let help = "Each write that was acknowledged before this Unix time is in the continuous backup; 0 until that is first confirmed";

@@ -37,7 +37,8 @@ impl Recorder {
                 && !self.store.has_recipients()
             {
                 let problem = "the cluster's newest backup is encrypted, \
-                    but the recorded changes would be PLAIN (unencrypted); configure age recipients, or take a plain backup first";
+                    but the recorded changes would be PLAIN (unencrypted); give a file of age recipients (public keys) in the \
+                    command-line option `recipients-file` (in a configuration file: `store.recipients_file`), or take a plain backup first";
                 return Err(BackupError::Config(problem.to_owned()));
             }
             let mut spans = catalog.recorded_ranges();
