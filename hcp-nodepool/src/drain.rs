@@ -415,7 +415,8 @@ impl<'a> Budgets<'a> {
         }
         let Some(status) = budget.status.as_ref().filter(|_| is_counted(budget)) else {
             return Some(
-                "the disruption controller has not processed this PodDisruptionBudget yet"
+                "the disruption controller has not processed this PodDisruptionBudget yet, so its \
+                 status is stale; wait first, and if this lasts, check kube-controller-manager"
                     .to_owned(),
             );
         };

@@ -151,10 +151,10 @@ impl ClusterApi {
         if is_ours && kept > 0 {
             return refused(format!(
                 "Cluster API keeps {kept} machines for {name}, but the NodePool's annotation \
-                 {REPLICAS} tells this controller to create the machines, and only one of the two \
-                 may do so; if this controller has already created machines, set spec.replicas of \
-                 the NodePool to 0 and scale with the annotation {REPLICAS}; otherwise remove this \
-                 annotation"
+                 {REPLICAS} tells the hcp-nodepool controller to create the machines, and only one \
+                 of the two may do so; if that controller has already created Machines (no \
+                 MachineSet owns those), set spec.replicas of the NodePool to 0 and scale with the \
+                 annotation {REPLICAS}; otherwise remove this annotation"
             ));
         } else if !is_ours && !capi::is_on_delete(&object) {
             if !has_strategy {

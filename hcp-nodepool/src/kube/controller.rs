@@ -515,9 +515,9 @@ impl Controller {
             })?,
             (None, None) if pool.spec.auto_scaling.is_some() => {
                 return Err(ControllerError::Refused(format!(
-                    "NodePool {} is autoscaled, so this controller does not know how many nodes it \
-                     should have; set the annotation {REPLICAS} to that number, or replace \
-                     spec.autoScaling with spec.replicas",
+                    "NodePool {} is autoscaled, but the hcp-nodepool controller does not autoscale, \
+                     and needs a fixed number of nodes; set the annotation {REPLICAS} to the \
+                     number that you want, or replace spec.autoScaling with spec.replicas",
                     pool.name_any()
                 )));
             }
@@ -569,10 +569,11 @@ impl Controller {
                     if let Some(node) = &machine.node {
                         return Err(ControllerError::Refused(format!(
                             "the hosted cluster has no node {node}, on which machine {name} \
-                             runs; the drain is tried again; if this lasts, correct the code of \
-                             the program that runs the hcp-nodepool controller: it must give the \
-                             Rust types `Controller` and `ClusterApi` clients of the same hosted \
-                             cluster"
+                             runs; the Node may just have been deleted, and the drain is tried \
+                             again; if this lasts, the hcp-nodepool controller talks to two \
+                             different hosted clusters: ask the author of the program that embeds \
+                             it to give the Rust types `Controller` and `ClusterApi` clients of \
+                             the same one"
                         )));
                     }
                     let mut possible = machine.possible_nodes.clone();
@@ -582,9 +583,10 @@ impl Controller {
                         let possible = rollout::few(&possible);
                         return Err(ControllerError::Refused(format!(
                             "the node of machine {name} is unknown, and may be {among}{possible}, \
-                             so the machine cannot be drained; set `status.nodeRef` of the machine \
-                             to its Node, or, if the machine's instance no longer exists, delete \
-                             its Node object"
+                             so the machine cannot be drained; find its Node by comparing \
+                             `status.addresses` of the Machine and the Nodes; set `status.nodeRef` \
+                             of the machine to that Node, or, if the machine's instance no longer \
+                             exists, delete that Node object"
                         )));
                     }
                     // The machine has not joined the cluster, so it has no pods.

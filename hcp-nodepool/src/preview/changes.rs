@@ -255,8 +255,9 @@ fn side_effects(
     if self::update(old).is_ok_and(|it| it == Update::BlueGreen) && update != Update::BlueGreen {
         add(
             Effect::Unknown,
-            "this deletes only old nodes that are already drained and kept for a rollback, if \
-             there are any, because the strategy is no longer blueGreen",
+            "no node in service is replaced for this; only old nodes that are already drained and \
+             kept for a rollback, if there are any, are deleted, because the strategy is no \
+             longer blueGreen",
             "metadata.annotations",
         );
     }

@@ -189,7 +189,8 @@ impl Strategy {
             serde_json::from_value(fields.into()).map_err(|error| wrong(&error))?;
         if strategy.windows.iter().any(|window| !window.length.is_positive()) {
             return Err(wrong(
-                &"a maintenance window never opens, because its length is not above 0s",
+                &"a maintenance window never opens, because its `length` is not above 0s; correct \
+                    it under `windows` in this annotation of the NodePool",
             ));
         }
         if strategy.deadline.is_zero() || strategy.repair_after.is_some_and(|it| it.is_zero()) {

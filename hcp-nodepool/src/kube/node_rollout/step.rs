@@ -240,7 +240,8 @@ impl NodeRollout {
             },
             (Action::Create { .. } | Action::Delete { .. }, _) | (_, None) => {
                 Err(ControllerError::Refused(format!(
-                    "rollout {} cannot {action}; report this as a fault of hcp-nodepool",
+                    "the rollout named {} has planned a step that it cannot carry out ({action}), \
+                     and has not taken that step; report this as a fault of hcp-nodepool",
                     self.name
                 )))
             }

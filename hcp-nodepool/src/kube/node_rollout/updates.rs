@@ -266,7 +266,7 @@ impl NodeUpdate {
         }
         if !is_updated {
             let has = if self.has_begun(node) { "has" } else { "has not" };
-            return Some(format!("the node is still outdated, and {has} restarted"));
+            return Some(format!("its Node is Ready, but still outdated, and {has} restarted"));
         }
         let Some((before, boot)) = self.control_plane.as_ref().zip(self.before.as_ref()) else {
             return pods?.problem();
