@@ -320,7 +320,7 @@ impl fmt::Display for Effect {
             Self::LabelPlane(plane, _) => write!(f, "label {plane} for Cluster API"),
             Self::SetOwners(object, _) => write!(f, "set the owners of {object}"),
             Self::TryCluster(cluster) => {
-                write!(f, "let the HyperShift operator validate a paused test copy of {cluster}")
+                write!(f, "create, validate and delete again a paused test copy of {cluster}")
             }
             Self::RestartNetwork(pods) => write!(f, "delete the OVN pods {}", joined(pods)),
             Self::RestartDns => f.write_str("restart Deployment hypershift/external-dns"),

@@ -42,7 +42,8 @@ subject! {
         problem: "StatefulSet {namespace}/etcd is gone, and only the control-plane operator can create it",
         remedy: "that operator must run and the cluster must not be paused for this, but first keep \
             the nodes away from the API, for example in DNS, because they terminate their pods \
-            if etcd starts empty; before you change anything, {BY_HAND}",
+            if etcd starts empty, and restore a backup before you let them back; \
+            before you change anything, {BY_HAND}",
     }
     NoEtcdContainer { side: Side } = "no-etcd-container" {
         place: "StatefulSet {namespace}/etcd on the {side}",

@@ -33,7 +33,7 @@ subject! {
             is on record (Lease {namespace}/hcp-runbook on the source)",
         remedy: "{TOUCH_NOTHING}; to find the live copy, look on both for replicas of Deployment \
             {namespace}/kube-apiserver, and at which one the nodes reach; to keep one copy and \
-            stop the other, {BY_HAND}",
+            stop the other (pause it, and scale its Deployments to 0), {BY_HAND}",
     }
     PausedByLostRun = "paused-by-lost-run" {
         place: "Lease {namespace}/hcp-runbook on the source",
@@ -65,8 +65,9 @@ subject! {
     HostTaken { host: String } = "host-taken" {
         place: "{host} on the destination",
         problem: "the destination has {host} already",
-        remedy: "the move is refused while that object exists; find out who has created it; deleting \
-            it can wipe the running host, so first protect the host as {PLATFORMS} says",
+        remedy: "the move is refused until that object is deleted on the destination; find out who \
+            has created it; deleting it can wipe the running host, so \
+            first protect the host as {PLATFORMS} says",
     }
     NoAgentNamespace { agents: String } = "no-agent-namespace" {
         place: "Namespace {agents} on the destination",

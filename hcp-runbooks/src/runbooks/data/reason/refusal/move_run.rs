@@ -33,8 +33,9 @@ subject! {
         problem: "somebody has started or recreated {cluster} on the destination outside of this \
             move, so this move must not change either management cluster",
         remedy: "instead of repeating the command, finish by hand: keep the management cluster whose \
-            kube-apiserver has the newest writes, and stop the control plane on the other one; \
-            for the commands, {BY_HAND}",
+            kube-apiserver has the newest writes, and stop the control plane on the other one \
+            (pause it, and scale its Deployments to 0); for a table that tells which side to keep, \
+            and for the commands, {BY_HAND}",
     }
     AnotherCluster { side: Side, uid: String } = "another-cluster" {
         place: "HostedCluster {cluster} on the {side}",
@@ -49,8 +50,9 @@ subject! {
         place: "StatefulSet {namespace}/etcd on the source",
         problem: "the volumes of etcd on the destination would have a size of only {size}, and the \
             backup needs {needed} MB",
-        remedy: "if the move or recovery has begun, undo it; then, for a move, compact and \
-            defragment etcd on the source; for a recovery, choose a smaller backup",
+        remedy: "if the move or recovery has begun (it is then reported as unfinished), undo it \
+            with the option undo; then, for a move, compact and defragment etcd on the source; \
+            for a recovery, choose a smaller backup",
     }
     FieldsDropped { object: String, answer: String } = "fields-dropped" {
         place: "{object} on the destination",
@@ -76,7 +78,8 @@ subject! {
         place: "Lease {namespace}/hcp-runbook on the source",
         problem: "the saved progress of this move names no backup to restore, so it is incomplete, and \
             the move cannot fill etcd on the destination",
-        remedy: "undo the move; if that is refused too, start the cluster on one management cluster \
+        remedy: "do not resume; undo the move, by adding the option undo to its command; if that is \
+            refused too, start the cluster on one management cluster \
             by hand: {BY_HAND}",
     }
     LateWrites { write: String } = "late-writes" {
@@ -142,7 +145,8 @@ subject! {
         place: "Namespace {namespace} on the {side}",
         problem: "namespace {namespace} on the {side} has persistent volumes of the cluster's \
             users ({count}, such as {claim}), which no backup of hcp has",
-        remedy: "save these volumes with OADP (Velero), delete these claims yourself, and try again",
+        remedy: "save these volumes with OADP (Velero), delete these claims yourself (all \
+            PersistentVolumeClaims there whose names begin with pvc-), and try again",
     }
     HubMissing = "hub-missing" {
         place: "the hub cluster of the multicluster engine (MCE) or of ACM",
@@ -182,7 +186,8 @@ subject! {
         place: "Lease {namespace}/hcp-runbook on the source",
         problem: "the move cannot be undone: its last step has begun, and may have deleted objects \
             of the cluster on the source",
-        remedy: "finish the move, then move the cluster back",
+        remedy: "finish the move by running its command without the option undo, then move the \
+            cluster back",
     }
     MembersNotReady { ready: i32 } = "members-not-ready" {
         place: "StatefulSet {namespace}/etcd on the source",
@@ -208,9 +213,10 @@ subject! {
     }
     WritesDuringUndo = "writes-during-undo" {
         place: "StatefulSet {namespace}/etcd on the destination",
-        problem: "the data of {cluster} have changed during the undo",
-        remedy: "if an API server process still runs on a node although its pod is gone, stop that \
-            process; then undo again",
+        problem: "the data of {cluster} have changed during the undo, which has stopped so that \
+            it does not lose these writes",
+        remedy: "if an API server process still runs on a node of the source or the destination \
+            although its pod is gone, stop that process; then undo again",
     }
     DestinationLacksData = "destination-lacks-data" {
         place: "StatefulSet {namespace}/etcd on the destination",
@@ -228,7 +234,8 @@ subject! {
         place: "HostedCluster {cluster}",
         problem: "{setting} has changed during the move, so after an undo, the control plane on \
             the source might be unable to read the etcd data",
-        remedy: "{remedy}, and then move the cluster back",
+        remedy: "{remedy} (run its command without the option undo), and then move the cluster \
+            back",
         next: remedy.actions(),
     }
 }
