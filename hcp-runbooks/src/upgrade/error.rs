@@ -49,7 +49,8 @@ pub enum UpgradeError {
     Graph(#[from] GraphError),
     /// The update service gave no graph.
     #[error(
-        "cannot get the update graph from {place}; check the URL and the network, or use a saved graph"
+        "cannot get the update graph from {place}; check the URL and the network, or download \
+         the graph as JSON on another host, and give that file in the option `graph`"
     )]
     Service {
         /// The URL, without credentials.
@@ -82,7 +83,7 @@ pub enum UpgradeError {
     /// The requests of a turn have not ended within this time.
     #[error(
         "the management cluster has not answered all requests within {0:.1?}; if this timeout recurs, \
-         check its API server, or raise the time limit of each turn (one pass of the upgrade loop)"
+         check its API server, or pass a longer `time` to `Upgrader::turn`"
     )]
     TooSlow(Duration),
 }

@@ -149,8 +149,8 @@ fn common_service<'a>(clusters: &[Cluster<'a>]) -> &'a str {
     if services.len() > 1 {
         tracing::warn!(target: LOG_TARGET, "the clusters differ in spec.updateService, so the \
             upgrade continues with the update graph of Red Hat's public update service for all \
-            of them; to use your own service, give its URL as the graph of this upgrade, or set \
-            the same spec.updateService on all");
+            of them; to use your own service, start the upgrade again with its URL in the option \
+            `graph`, or set the same spec.updateService on all");
         services.clear();
     }
     services.pop_first().flatten().unwrap_or(GraphSource::RED_HAT)

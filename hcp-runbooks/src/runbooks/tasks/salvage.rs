@@ -122,7 +122,8 @@ impl fmt::Display for Salvage {
             return write!(
                 f,
                 "The continuous backup, which the list above leaves out, reaches revision \
-                 {recorded}. No member that could be read is newer."
+                 {recorded}. No member that could be read is newer, so saving a member gains no \
+                 later revision. The command `restore` can use the continuous backup directly."
             );
         }
         match (newest, &self.survivors.backup) {
@@ -137,8 +138,8 @@ impl fmt::Display for Salvage {
                 f.write_str("No member that could be read is newer than the backup.")
             }
             (None, None) => f.write_str(
-                "No data were found. If you have a snapshot or database file of this etcd, \
-                    import that file as a backup.",
+                "No data were found, so there is no member to save. If you have a snapshot or \
+                    database file of this etcd, make it a backup with the command `backup import`.",
             ),
         }
     }
