@@ -112,7 +112,9 @@ impl fmt::Display for Fact {
             Self::Applied { object, applied, nodes } => {
                 format!("{object}: {applied} of {nodes} nodes have applied their profile")
             }
-            Self::FeatureSet { name } => format!("the hosted cluster has the feature set {name}"),
+            Self::FeatureSet { name } => format!(
+                "the hosted cluster has the feature set {name}, as its HostedCluster specifies"
+            ),
             Self::Imported { name } => {
                 format!("ManagedCluster {name} has joined, and is available")
             }

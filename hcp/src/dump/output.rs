@@ -131,8 +131,8 @@ impl Output {
             Gap {
                 what: format!("index.html, {table:?}"),
                 why: format!(
-                    "this table covers only {FINDINGS} of {count} findings; search the \
-                    files of the dump for the rest"
+                    "this table of the page is cut short, and covers only {FINDINGS} of {count} \
+                    collected entries; search the files of the dump for the rest"
                 ),
             }
         }));

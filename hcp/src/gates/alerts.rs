@@ -173,7 +173,8 @@ impl Alerts {
         // Thanos answers without the alerts of a server that it cannot reach.
         answer["warnings"][0].as_str().map_or(Ok(()), |warning| {
             Err(GateError::Unreachable(format!(
-                "the list of alerts may be incomplete; the server sent it with this warning: {}",
+                "the list of alerts may be incomplete; the check cannot pass until the server stops \
+                 sending this warning, so repair its cause if it lasts: {}",
                 Printable::new(warning)
             )))
         })

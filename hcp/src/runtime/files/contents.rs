@@ -95,7 +95,8 @@ impl Contents {
         });
         let mixed = some_of(mixed);
         self.notes.extend((!mixed.is_empty()).then(|| format!(
-            "{file} and another file list different pods in {mixed}, so a reported pod may be gone; keep only the newer list"
+            "{file} and another file list different pods in {mixed}, so a reported pod may be gone; \
+             it is unknown which list is newer, so give only the one that you saved last"
         )));
     }
 

@@ -95,7 +95,7 @@ impl Inspection {
                     .to_owned(),
             )
         } else if known.problems.iter().any(is_down) {
-            Seen::Failed("the API of the cluster is down".to_owned())
+            Seen::Failed("not tried, because the API is already known to be down".to_owned())
         } else {
             hosted::connect(client, &cluster.id, self.access, self.step).await
         };

@@ -112,7 +112,7 @@ async fn read_counters(text: impl AsyncBufRead) -> Result<Traffic, Error> {
     if pending.is_empty() {
         Ok(found)
     } else {
-        Err("the API server's metrics were cut off in the middle of a line".into())
+        Err("the API server's metrics were cut off, so nothing was counted; try again".into())
     }
 }
 
@@ -232,7 +232,7 @@ mod tests {
         let cut = read_counters(text.trim_end().as_bytes()).await.unwrap_err();
         assert_eq!(
             cut.to_string(),
-            "the API server's metrics were cut off in the middle of a line"
+            "the API server's metrics were cut off, so nothing was counted; try again"
         );
     }
 }

@@ -97,7 +97,7 @@ impl ClusterObservation {
         let lacks_start = row.progress.iter().any(|(_, work, _)| work.since.is_none());
         lacks_start.then_some(
             "no object has the time of the last edit, so its start is unknown; save the objects \
-             again with kubectl get --show-managed-fields",
+             again with kubectl get --show-managed-fields; the time of collection is not enough",
         )
     }
 

@@ -124,7 +124,7 @@ impl<'a> ClusterView<'a> {
         if self.is_arriving() {
             let text = "a move or a recovery has created this cluster, and its API does not serve \
                 yet; do not unpause it; if the command of that move or recovery is no longer \
-                running, run it again to finish or undo the work";
+                running, run it again to finish the work, or with --undo to revert it";
             problems.push(Problem::finding(Scope::Whole, text).because(Reason::Unavailable));
         }
         let is_rolling = !(self.rollout.is_finished() || self.rollout == RolloutState::Unproven);

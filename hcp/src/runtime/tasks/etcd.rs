@@ -280,8 +280,8 @@ impl EtcdTask {
         abandon.cancel();
         run.await;
         Err("no backups are taken during a restore, a move or a recovery; they resume when it has \
-            ended; if its command is no longer running, run that command again to finish or undo \
-            the work"
+            ended; if its command is no longer running, run that command again to finish the \
+            work, or with --undo to revert it"
             .into())
     }
 

@@ -61,7 +61,8 @@ fn notices(fleet: &FleetStatus) -> Markup {
         @if !fleet.is_complete {
             p.banner { strong { "Not all clusters are read yet." } }
         } @else if fleet.is_stale {
-            p.banner { strong { "Stale data. " } "A cluster may have problems that this page does not show." }
+            p.banner { strong { "Stale data. " } "A cluster may have problems that this page does not show. \
+                The cause is under \"Management cluster\" below." }
         }
         @for own in &fleet.problems { (problem(own, &html! { strong { "Management cluster" } }, fleet.time)) }
     }
