@@ -197,7 +197,8 @@ impl fmt::Display for Evidence {
                     "etcd's member list has the peer URL {listed} for it, but the StatefulSet or \
                      host list that this program was given has another, so its peers may not find \
                      it after a restart; if it does not listen at {listed}, correct the member \
-                     list with `etcdctl member update`"
+                     list with `etcdctl member update`; if it does, correct the StatefulSet or \
+                     host list"
                 )
             }
             Self::DataDirectoryGone => f.write_str("its data directory is gone"),
@@ -219,7 +220,8 @@ impl fmt::Display for Evidence {
             Self::NotDeclared { id, peer_url } => {
                 write!(
                     f,
-                    "member {id} at {peer_url} is not in the topology (the members that this program was given)"
+                    "member {id} at {peer_url} is in etcd's member list, but is not among the \
+                     StatefulSet's pods, or the hosts that you have listed"
                 )
             }
             Self::AnsweredByAnother { name } => {

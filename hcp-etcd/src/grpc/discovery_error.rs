@@ -50,7 +50,8 @@ pub enum DiscoveryError {
     /// The member list has peer URLs that this crate cannot use, such as those of Unix sockets.
     #[error(
         "etcd's member list has an entry that this program cannot use; find it with `etcdctl \
-        member list`"
+        member list`; to change a peer URL there, use `etcdctl member update`, and put the same URL \
+        in that member's flags"
     )]
     Members(#[source] TopologyError),
     /// An endpoint is missing from its own member list, as `etcd grpc-proxy` is.

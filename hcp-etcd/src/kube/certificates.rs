@@ -150,7 +150,8 @@ impl Files {
             object: self.object.clone(),
             problem: format!(
                 "lacks the key {key}, and has only [{}]; specify which of these keys holds the \
-                 {what}, or specify another object that holds the {what}",
+                 {what} (option `tls-ca-name`, `tls-cert-name` or `tls-key-name`), or specify \
+                 another object that holds the {what}",
                 self.content.keys().cloned().collect::<Vec<_>>().join(", ")
             ),
         })
@@ -191,8 +192,8 @@ mod tests {
         assert_eq!(
             pick("ca.crt cert.pem", ["", "", ""]).unwrap_err().to_string(),
             "Secret a lacks the key tls.crt, and has only [ca.crt, cert.pem]; specify which of \
-             these keys holds the client certificate, or specify another object that holds the \
-             client certificate"
+             these keys holds the client certificate (option `tls-ca-name`, `tls-cert-name` or \
+             `tls-key-name`), or specify another object that holds the client certificate"
         );
     }
 }

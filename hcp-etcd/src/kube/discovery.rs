@@ -97,7 +97,8 @@ pub enum KubeError {
     /// The certificates cannot be used.
     #[error(
         "the certificates in Secret {namespace}/etcd-client-tls and ConfigMap {namespace}/etcd-ca \
-         cannot be used"
+         (key ca.crt) cannot be used; this program reads them only from these objects, so correct \
+         them there"
     )]
     Tls {
         /// The namespace.

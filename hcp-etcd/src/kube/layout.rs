@@ -45,8 +45,8 @@ impl<'a> Layout<'a> {
         let container = found.ok_or_else(|| {
             let names: Vec<_> = pod.containers.iter().map(|other| other.name.as_str()).collect();
             format!(
-                "has no container {name}, only [{}]; set the container option to the one that \
-                 runs etcd",
+                "has no container {name}, only [{}]; repeat the command with the option \
+                 `container`, set to the one that runs etcd",
                 names.join(", ")
             )
         })?;

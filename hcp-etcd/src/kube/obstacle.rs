@@ -76,8 +76,9 @@ impl fmt::Display for RepairObstacle {
                  not restart healthy members",
             ),
             Self::Script => write!(f,
-                "a script or the container image decides how a pod without data starts; replace \
-                 the member as {OTHER_LAYOUTS} describes for other layouts",
+                "a script or the container image decides how a pod without data starts, so this \
+                 program cannot replace a member; replace the failed member by hand, as \
+                 {OTHER_LAYOUTS} describes under \"Other layouts\"",
             ),
             // Without the flag, the healthy members would not find their logs.
             Self::Setting { name } if name == "--wal-dir" => f.write_str(

@@ -249,7 +249,7 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
                 Err(problem) => {
                     warn!(
                         error = &problem as &dyn std::error::Error,
-                        "a step of the repair has failed"
+                        "a step of the repair was not completed"
                     );
                     // Other clusters must not wait for a replacement that cannot begin.
                     if !problem.is_waited_for()

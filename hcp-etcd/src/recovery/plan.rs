@@ -204,7 +204,7 @@ impl fmt::Display for Step {
             Self::MoveLeader { to } => write!(f, "move leadership to {to}"),
             Self::Remove { id } => write!(f, "remove {id} from the member list"),
             Self::AddLearner => f.pad("add it as a learner"),
-            Self::StartFresh => f.pad("set its old data aside, and start it without data"),
+            Self::StartFresh => f.pad("set any old data aside, and start it without data"),
             Self::CatchUp => f.pad("wait until it has caught up"),
             Self::Promote => f.pad("promote it to voter"),
             Self::Verify => f.pad("verify that all members have the same data"),
@@ -216,7 +216,7 @@ impl fmt::Display for Action {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Nothing => f.pad("nothing to do"),
-            Self::WaitUntil(at) => write!(f, "wait until {}", whole_seconds(*at)),
+            Self::WaitUntil(at) => write!(f, "wait until {}; a running repair then decides again", whole_seconds(*at)),
             Self::Restart(member) => write!(f, "restart {member}"),
             Self::Replace(replacement) => write!(f, "replace {}", replacement.member),
             Self::Maintain(member, call) => write!(f, "{member}: {call}"),

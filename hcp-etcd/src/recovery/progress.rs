@@ -158,8 +158,8 @@ pub enum RecoveryError {
     /// Too many other clusters replace members now ([`Executor::with_permits`](super::Executor::with_permits)).
     #[error(
         "the repair waits, because many other clusters are replacing members now, and only a \
-         limited number may do so at once; check whether their failures have a common cause, such \
-         as their storage"
+         limited number may do so at once; a running repair continues by itself when there is \
+         room; check whether their failures have a common cause, such as their storage"
     )]
     TooManyReplacements,
     /// Another replica acts on this cluster.

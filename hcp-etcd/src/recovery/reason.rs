@@ -453,7 +453,8 @@ impl fmt::Display for Reason {
                  at its log, and restart it by hand if it hangs"
             ),
             Self::NoSupervisor { member } => {
-                write!(f, "the supervisor reports no state for {member}: check the supervisor (whatever starts and stops the member, such as Kubernetes or systemd)")
+                write!(f, "the supervisor reports no state for {member}: check the supervisor (whatever starts and stops the member, such as Kubernetes or systemd); \
+                 on Kubernetes, check that the pod {member} exists and that this program may read it, and look at its events")
             }
             Self::SupervisorMistaken { member } => write!(
                 f,

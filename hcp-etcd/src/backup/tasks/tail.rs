@@ -128,8 +128,8 @@ fn check(
         || base.born.is_some_and(|born| position.born != Some(born));
     let loss = if role == "restored" {
         "does not have the data of the backup (it has a lower revision, or a different history), \
-         and a retry does not load them again, so undo the move and start a new one; this step \
-         never writes to the original etcd"
+         and a retry does not load them again, so undo the move (repeat its command with the \
+         option `undo`) and start a new one; this step never writes to the original etcd"
     } else {
         "does not have the data of the backup: its revision is lower than that of the backup, or \
          it has a different history"

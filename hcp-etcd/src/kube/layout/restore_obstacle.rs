@@ -65,7 +65,8 @@ impl RestoreObstacle {
                  starts only after the first pod is ready; {RECREATE} with podManagementPolicy \
                  Parallel"
             ),
-            Self::UnknownPath => format!("the pod template does not show the path of --data-dir; {by_hand}"),
+            Self::UnknownPath => format!("the pod template does not show the literal \
+                path of --data-dir (it is missing, or it or its subPath has a variable); {by_hand}"),
             Self::UnknownMembers => format!("the pod template has no --initial-cluster with the names of the pods; if the StatefulSet was scaled, scale it back to its earlier size; otherwise {by_hand}"),
             Self::AsForRepair(obstacle) => obstacle.to_string(),
         }

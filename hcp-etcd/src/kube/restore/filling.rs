@@ -113,7 +113,8 @@ impl Helpers {
                 Err(SetRestoreError::Script { pod: helper, source }) if is_dispensable => {
                     tracing::warn!(target: "hcp_etcd::unchecked", helper, cause = %source, "a \
                         helper pod failed to write the restored data to its member's volume; the \
-                        restore continues, and starts etcd without that member");
+                        restore continues, and starts etcd without that member; afterwards, fix \
+                        the cause, and bring the member back as the result of the restore says");
                     self.given_up.insert(pod.uid());
                 }
                 failure => return failure,

@@ -325,7 +325,8 @@ impl fmt::Display for HostReplacement {
             None => writeln!(f, "{member} is not in the member list, so no member is removed.")?,
             Some(entry) if entry.peer_urls.len() > 1 => writeln!(
                 f,
-                "warning: the new member gets only one peer URL; add the other URLs with `etcdctl member update` afterwards"
+                "warning: the old member has several peer URLs (see `etcdctl member list` now), but \
+                 the new member gets only one peer URL; add the other URLs with `etcdctl member update` afterwards"
             )?,
             Some(_) => {}
         }

@@ -353,8 +353,8 @@ impl fmt::Display for HostRestore {
                 writeln!(
                     f,
                     "warning: {} is a learner in the backup, and becomes a voter in the restored \
-                     cluster; to leave a member out, list only the members to keep, with their peer \
-                     URLs",
+                     cluster; to leave a member out, list only the members to keep in this \
+                     restore's option `initial-cluster`, as NAME=PEER-URL",
                     learner.name
                 )?;
             }
@@ -362,8 +362,9 @@ impl fmt::Display for HostRestore {
         if self.is_copy {
             f.write_str("The original etcd cluster and the backup store stay unchanged. ")?;
             return f.write_str(if self.has_old_data {
-                "The old data in this data directory are moved to its subdirectory member.old-N, \
-                 so etcd starts with the restored data."
+                "The original may keep running at other URLs. The old data in this data directory \
+                 are from an earlier copy, or from a member that is not in the backup; they are \
+                 moved to its subdirectory member.old-N, so etcd starts with the restored data."
             } else {
                 "No old data were found in this data directory."
             });
