@@ -128,7 +128,8 @@ impl fmt::Display for Recovered {
         for node in &self.without_machine {
             writeln!(
                 f,
-                "Node {node} runs without a Machine, so no NodePool updates or removes it."
+                "Node {node} runs without a Machine, so no NodePool updates or removes it. You can \
+                keep it, but must update or remove it yourself."
             )?;
         }
         for node in &self.unheard {

@@ -122,7 +122,9 @@ impl RunStatus {
             result.outage_seconds.map(|seconds| format!("the API was down for {seconds} s"));
         let has_no_node = result.recovered.as_ref().is_some_and(Recovered::has_no_node);
         let ended = if has_no_node {
-            "the control plane runs, but no node has sent a heartbeat".to_owned()
+            "the recovery has ended, and waits no longer: the control plane runs, but no node has \
+             sent a heartbeat; check that the nodes run and can reach the API"
+                .to_owned()
         } else {
             format!("the {runbook} is {end}")
         };

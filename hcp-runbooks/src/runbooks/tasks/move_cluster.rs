@@ -293,7 +293,8 @@ impl fmt::Display for MoveCluster {
                     f,
                     "This move was given no recipients (public age keys that encrypt backups), so \
                      it takes no whole backup (etcd plus the cluster's objects and keys). Without \
-                     a whole backup, losing the source can lose the cluster."
+                     a whole backup, losing the source can lose the cluster. To take one, give the \
+                     keys with the option `recipients-file`."
                 )?;
             }
         }
@@ -321,7 +322,8 @@ impl fmt::Display for MoveCluster {
             "This move is being undone. If the control plane has been stopped, the API is down until \
              the control plane runs on the source again."
         } else if state.phase.has_reached(Step::RemoveSource) {
-            "The cluster runs on the destination, and `undo` is no longer possible."
+            "This move was begun earlier, and is already past its point of no return. The cluster \
+             runs on the destination, and `undo` is no longer possible."
         } else {
             return write!(
                 f,

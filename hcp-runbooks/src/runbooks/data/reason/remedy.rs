@@ -116,7 +116,7 @@ impl fmt::Display for Remedy {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::UndoMove => f.write_str("undo the move"),
-            Self::ContinueMove => f.write_str("resume the move"),
+            Self::ContinueMove => f.write_str("resume the move (same command, without undo)"),
             Self::AbandonUndo => f.write_str("abandon the undo, and resume the move"),
             Self::OrByHand(first) => write!(f, "{first}; if that is refused, {BY_HAND}"),
             Self::RecreatePoolOr(other) => write!(
@@ -164,7 +164,8 @@ impl fmt::Display for Remedy {
                 f,
                 "do not resume this move, but end it: on the source, delete the Lease hcp-runbook \
                  in the control-plane namespace, and restore this move's backup {} with hcpctl \
-                 restore; only then scale up what the move has stopped, and unpause the \
+                 restore; only then scale up each workload in that namespace that has the \
+                 annotation hcp/stopped-replicas, to that number, and unpause the \
                  HostedCluster; for the commands, {BY_HAND}",
                 backup.id()
             ),
@@ -178,7 +179,8 @@ impl fmt::Display for Remedy {
                 "do not repeat the undo, but end it by hand: on the source, delete the Lease \
                  hcp-runbook in the control-plane namespace, scale kube-apiserver up, and restore \
                  the newest backup with hcpctl restore; then scale up the other stopped \
-                 Deployments, and unpause the HostedCluster; for the commands, {BY_HAND}"
+                 Deployments (each has its number of replicas in the annotation \
+                 hcp/stopped-replicas), and unpause the HostedCluster; for the commands, {BY_HAND}"
             ),
             Self::RestoreAnew => f.write_str(ANEW),
             Self::SaveVolumesAndRestoreAnew => write!(

@@ -51,7 +51,8 @@ reasons! {
         place: "the store",
         problem: "the backup has no OpenShift cluster id, and is not from the etcd that runs now, \
             so it may be from another cluster with the name {cluster}",
-        remedy: "look at its Nodes and namespaces first, with `hcpctl backup get {cluster}`",
+        remedy: "look at its Nodes and namespaces first, with `hcpctl backup get {cluster}`, \
+            which lists all objects; add the option backup with this backup's id",
     }
     AdmissionUnproven { name: String, answer: String } = "admission-unproven" {
         place: "{namespace}/{name}",

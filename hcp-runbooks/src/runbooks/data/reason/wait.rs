@@ -90,8 +90,8 @@ reasons! {
     }
     RoutesMissing = "routes-missing" {
         place: "Namespace {namespace} on the source",
-        problem: "the operators on the source have not recreated the cluster's Routes and load \
-            balancers yet",
+        problem: "waiting for the operators on the source to recreate the cluster's Routes and \
+            load balancers; nodes that cannot reach the API would look broken, and be replaced",
     }
     AddressesCannotFollow { cause: String } = "addresses-cannot-follow" {
         place: "HostedCluster {cluster} on the destination",
@@ -150,8 +150,8 @@ reasons! {
     }
     PodsOutdated { side: Side } = "pods-outdated" {
         place: "StatefulSet {namespace}/etcd on the {side}",
-        problem: "waiting for the pods of etcd to restart, which is normal; they keep the data \
-            that are now on their volumes",
+        problem: "waiting for the pods of etcd on the {side} to restart, which is normal; they \
+            keep the data that are now on their volumes",
     }
     PodsNotReady { side: Side, name: String, ready: i32, replicas: i32, problems: String }
     = "pods-not-ready" {
@@ -235,8 +235,9 @@ reasons! {
     OldDataDown { table: String } = "old-data-down" {
         place: "StatefulSet {namespace}/etcd",
         problem: "etcd does not serve requests yet with the data from before the restore",
-        remedy: "if this lasts, read the logs of the etcd pods, and repair the members that are \
-            down; only if the logs show that their data are gone, {ANEW}",
+        remedy: "if this lasts, read the logs of the etcd pods, and correct by hand what keeps \
+            the members down, so that the undo can continue; \
+            only if the logs show that their data are gone, {ANEW}",
         details: "{table}",
         next: [RestoreAnew],
     }
@@ -257,7 +258,8 @@ reasons! {
     DestinationBackupFails { cause: String } = "destination-backup-fails" {
         place: "StatefulSet {namespace}/etcd on the destination",
         problem: "{cause}",
-        remedy: "if etcd there is lost, {GIVE_UP}",
+        remedy: "the undo continues when this backup works, so wait, or correct the cause; only if \
+            etcd there is lost for good, for example with its volumes, {GIVE_UP}",
         next: [GiveUpDestination],
     }
 

@@ -69,8 +69,8 @@ pub(crate) const RECOVER: &[Row] = &[
 pub(super) const UNDO: &[Row] = &[
     row(Step::StopCluster, "stop the control plane", &[])
         .until("the control plane's pods have ended. The undo is refused if a client has written \
-            to the recovered etcd. Save the hub's ManagedCluster first: the multicluster engine \
-            (MCE) deletes it in this step"),
+            to the recovered etcd. Before you confirm, export the YAML of the hub's \
+            ManagedCluster yourself: the multicluster engine (MCE) deletes it in this step"),
     row(Step::RemoveCopies, "remove all that the recovery has created", &[])
         .until("the recovered cluster's etcd, Machines, NodePools, Secrets and ConfigMaps are gone; instances and backups stay")
         .slow(),

@@ -57,9 +57,10 @@ subject! {
     NewestBackupUndone { older: String, newest: String } = "newest-backup-undone" {
         place: "the store",
         problem: "etcd has gone back to the data of an earlier backup ({older}), as happens when a \
-            restore is undone; the newest backup ({newest}) has other data",
-        remedy: "choose a backup by its id: the earlier backup for the data that etcd has gone \
-            back to, or the newest backup for the other data",
+            restore is undone; the newest backup ({newest}) is of another etcd cluster, such as \
+            the one that the undone restore had created",
+        remedy: "choose a backup by its id: the earlier backup for the data that etcd is running \
+            on now, or the newest backup only if you want the data of that other etcd cluster",
         next: [NameBackup],
     }
     BackupKeyMissing { key: String, remedy: &'static str, patch: Option<String> } = "backup-key-missing" {
@@ -163,8 +164,9 @@ subject! {
         place: "StatefulSet {namespace}/etcd",
         problem: "etcd in {namespace} had no quorum before this restore, so the restore cannot be \
             undone: members without data might start an empty cluster",
-        remedy: "finish the restore, or {ANEW}; each etcd volume keeps its old data in the \
-            directory data.before-…; if etcd has regained its quorum by itself, {BY_HAND}",
+        remedy: "finish the restore (repeat the command that began it, without undo), or {ANEW}; \
+            each etcd volume keeps its old data in the directory data.before-…; \
+            if etcd has regained its quorum by itself, {BY_HAND}",
         next: [RestoreAnew],
     }
     WritesCannotBeSaved = "writes-cannot-be-saved" {
@@ -178,8 +180,9 @@ subject! {
         place: "StatefulSet {namespace}/etcd",
         problem: "the undo cannot finish: the members of etcd in {namespace} that answer lack the \
             last writes from before the restore, which the volume of another member may have",
-        remedy: "a backup may lack these writes too, so if you need them, first copy the old data \
-            from the volumes (the directories whose names begin with data.before-); then {ANEW}, \
+        remedy: "a backup may lack these writes too, and a new restore does not merge them in, so \
+            if you need them, first copy the old data from the volumes of all members (the \
+            directories whose names begin with data.before-); then {ANEW}, \
             such as the newest from before the restore",
         next: [RestoreAnew],
     }

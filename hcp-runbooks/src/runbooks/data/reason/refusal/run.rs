@@ -62,8 +62,9 @@ subject! {
     }
     OtherFormat = "other-format" {
         place: "Lease {namespace}/hcp-runbook",
-        problem: "Lease {namespace}/hcp-runbook has an unfinished operation that another version \
-            of this program has begun",
+        problem: "Lease {namespace}/hcp-runbook has an unfinished operation (a restore, a move or \
+            a recovery) that another version of this program has begun, probably a newer one; \
+            this version cannot read its saved progress",
         remedy: "finish or undo that operation with the program that began it, or {BY_HAND}",
     }
     OtherRunbook = "other-runbook" {
@@ -103,7 +104,8 @@ subject! {
         problem: "the operation with the idempotency key {key:?} began at {begun:.0}, and has \
             ended without a result: it was ended before it had finished, or another operation has \
             replaced it, or somebody has deleted its saved progress (journal)",
-        remedy: "look at the cluster, and use another idempotency key if you need a new run",
+        remedy: "its work may be done, half done or not begun, so check the cluster with hcpctl \
+            status first, and use another idempotency key if you need a new run",
     }
     KeyUnreadable { lease: String } = "key-unreadable" {
         place: "Lease {lease}",
