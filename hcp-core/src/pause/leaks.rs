@@ -33,7 +33,7 @@ crate::rules! {
             since: Timestamp,
         } = "pause-owner-gone",
             "{owner} paused the object at {since} and does not run any more",
-            "end the pause by calling pause::unpause with the owner {owner}";
+            "unpause the object, with the option `owner` set to {owner}";
         /// The pause is too old.
         TooOld {
             /// The owner.
@@ -44,8 +44,8 @@ crate::rules! {
             max_age: SignedDuration,
         } = "pause-too-old",
             "{owner} paused the object {age:#} ago, longer than {max_age:#}",
-            "ask {owner} whether the pause is still needed; if the owner is gone, call \
-             pause::unpause with the owner {owner}, which also removes this annotation";
+            "ask {owner} whether the pause is still needed; if the owner is gone, unpause the \
+             object, with the option `owner` set to {owner}, which also removes this annotation";
         /// The pause ends soon.
         EndsSoon {
             /// The end of the pause.
@@ -61,7 +61,7 @@ crate::rules! {
         } = "pause-ended",
             "the pause of {owner} has ended, but the annotation {MARKER_ANNOTATION} that records \
              it is still there",
-            "remove the annotation by calling pause::unpause with the owner {owner}";
+            "to remove the annotation, unpause the object, with the option `owner` set to {owner}";
         /// Somebody changed `pausedUntil` during the pause.
         Changed {
             /// The owner.

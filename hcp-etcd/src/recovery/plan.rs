@@ -216,7 +216,9 @@ impl fmt::Display for Action {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Nothing => f.pad("nothing to do"),
-            Self::WaitUntil(at) => write!(f, "wait until {}; a running repair then decides again", whole_seconds(*at)),
+            Self::WaitUntil(at) => {
+                write!(f, "wait until {}; a running repair then decides again", whole_seconds(*at))
+            }
             Self::Restart(member) => write!(f, "restart {member}"),
             Self::Replace(replacement) => write!(f, "replace {}", replacement.member),
             Self::Maintain(member, call) => write!(f, "{member}: {call}"),

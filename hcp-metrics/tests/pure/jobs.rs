@@ -128,7 +128,7 @@ fn the_summary_has_one_line_for_a_metric_and_total_losses_first() {
         .summary()
         .to_string();
     assert!(
-        text.starts_with("rule 1 of j: queries affected: 1; in all series that they select: 1\n"),
+        text.starts_with("rule 1 of j: queries affected: 1; of these, queries with a selector whose series are all affected: 1\n"),
         "{text}"
     );
     assert!(text.lines().count() == 5 && text.contains("other queries: 49"), "{text}");

@@ -33,8 +33,10 @@ pub enum ObjectsError {
     )]
     UnknownResource(String),
     /// No object matches.
-    #[error("the backup has no {0}; to list its objects, get them without naming a resource or an \
-        object; or try an older backup")]
+    #[error(
+        "the backup has no {0}; to list its objects, get them without naming a resource or an \
+        object; or try an older backup"
+    )]
     NotFound(Selector),
     /// Several objects match.
     #[error("{} objects match, such as {}; select one object by adding its name, its namespace or \

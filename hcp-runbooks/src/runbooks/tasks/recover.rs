@@ -217,8 +217,10 @@ impl fmt::Display for RecoverCluster {
                 "If external DNS has created these names, delete their records now, also those of type TXT."
             )?;
         }
-        f.write_str("Until the API has started on the destination, repeating this recovery with the \
-            option `undo` removes everything that it has created.")
+        f.write_str(
+            "Until the API has started on the destination, repeating this recovery with the \
+            option `undo` removes everything that it has created.",
+        )
     }
 }
 

@@ -138,7 +138,7 @@ impl fmt::Display for Salvage {
                 f.write_str("No member that could be read is newer than the backup.")
             }
             (None, None) => f.write_str(
-                "No data were found, so there is no member to save. If you have a snapshot or \
+                "No data were found. If you have a snapshot or \
                     database file of this etcd, make it a backup with the command `backup import`.",
             ),
         }

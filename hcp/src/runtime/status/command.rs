@@ -14,8 +14,7 @@ use crate::runtime::config::StoreConfig;
 
 // A shell refuses a command with one of these placeholders. That is intended: without its
 // recipients, the command would put a plain snapshot into an encrypted store.
-const UNKNOWN_STORE: &str =
-    "--store and the other flags of your backup store (see --help), with --recipients-file if it is encrypted";
+const UNKNOWN_STORE: &str = "--store and the other flags of your backup store (see --help), with --recipients-file if it is encrypted";
 const UNKNOWN_RECIPIENTS: &str = "--recipients-file FILE, if the store is encrypted";
 
 const LARGER_CLAIM: &str = r#"{"spec":{"resources":{"requests":{"storage":"<SIZE>"}}}}"#;

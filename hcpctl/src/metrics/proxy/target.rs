@@ -56,7 +56,7 @@ impl TargetFlags {
             target = target.with_token_file(file).context("cannot use --target-token-file")?;
         }
         if let (Some(user), Some(file)) = (&self.target_user, &self.target_password_file) {
-            let failed = "cannot use --target-user with --target-password-file";
+            let failed = "cannot use the login of --target-user and --target-password-file";
             target = target.with_basic_auth_file(user, file).context(failed)?;
         }
         let credentials = [

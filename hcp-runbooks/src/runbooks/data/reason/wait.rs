@@ -40,8 +40,8 @@ reasons! {
     }
     ChangeReverted { side: Side, change: String } = "change-reverted" {
         place: "Namespace {namespace} on the {side}",
-        problem: "somebody has reverted the change \"{change}\" on the {side}, so this program \
-            makes the change again",
+        problem: "somebody has reverted the change \"{change}\", which this program made \
+            for the {side}, so this program makes the change again",
         remedy: "if this goes on, stop the tool that reverts the change, such as Argo CD",
     }
 

@@ -14,8 +14,7 @@ use crate::runtime::{FleetStatus, StoreConfig};
 const SAMPLE: &str = include_str!("../../../../../examples/data/preflight.yaml");
 
 /// The placeholder for the flags of an unknown store.
-const STORE_FLAGS: &str =
-    "<--store and the other flags of your backup store, with --recipients-file if it is encrypted>";
+const STORE_FLAGS: &str = "<--store and the other flags of your backup store (see --help), with --recipients-file if it is encrypted>";
 
 impl Row {
     fn command(&self, reason: Reason) -> Option<String> {
