@@ -143,12 +143,12 @@ fn of_loss(loss: &Loss) -> Vec<String> {
     };
     vec![
         format!(
-            "to use the newest data from before the loss, which lack the deleted keys, {}",
+            "to do without the deleted keys, and use the newest data from before the loss, {}",
             with_flags(exact, &["at"])
         ),
         format!(
-            "to get those keys back, by going back before the mass deletion, to revision {}, and \
-             dropping all later writes, {last_good}",
+            "to get those keys back, from before the mass deletion (revision {}), and to \
+             drop all later writes, {last_good}",
             earlier.deletion.revision
         ),
         ACCEPT_LOSS.to_owned(),

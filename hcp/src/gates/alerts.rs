@@ -166,7 +166,8 @@ impl Alerts {
             };
             tracing::warn!(
                 "the check for firing alerts cannot read {page} (the request was refused, or the \
-                 answer is not JSON); the check continues, but may miss alerts {when}; give the \
+                 answer is not JSON); the check continues, but whether the list of alerts is \
+                 complete is not checked, so it may miss alerts {when}; give the \
                  check a URL and a token that can read that path"
             );
         }

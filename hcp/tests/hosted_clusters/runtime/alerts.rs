@@ -152,13 +152,15 @@ fn one_cause_gives_one_alert_with_two_replicas() {
 #[test]
 fn each_alert_links_to_its_section_of_the_manual() {
     let manual = include_str!("../../../../docs/ALERTS.md");
+    let page = hcp::etcd::ManualPage("ALERTS").to_string();
+    let address = page.trim_end_matches(" of the hcp source repository");
     let rules: Value = serde_saphyr::from_str(RULES).unwrap();
     for rule in rules["spec"]["groups"][0]["rules"].as_array().unwrap() {
         let name = rule["alert"].as_str().unwrap();
         assert!(manual.contains(&format!("\n## {name}\n")), "{name}");
         assert_eq!(
             rule["annotations"]["runbook_url"],
-            format!("{}#{}", hcp::etcd::ManualPage("ALERTS"), name.to_lowercase())
+            format!("{address}#{}", name.to_lowercase())
         );
     }
 }
