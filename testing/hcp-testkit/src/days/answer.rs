@@ -57,7 +57,7 @@ impl Answer {
 
     /// Returns `true` if the product says that it cannot tell whether some data continue other data.
     pub(super) fn has_doubt(&self) -> bool {
-        self.text.contains("not proved")
+        states_doubt(&self.text)
     }
 
     /// Returns the backup in the hint that declares the original to be the production.
@@ -111,6 +111,12 @@ impl Answer {
     fn line(&self, label: &str) -> Option<&str> {
         self.text.lines().find_map(|line| line.strip_prefix(label))
     }
+}
+
+/// Returns `true` if the text says that some data may or may not continue other data.
+pub(super) fn states_doubt(text: &str) -> bool {
+    text.contains("not proved")
+        || text.contains("or come from a diverged history, and the store cannot tell which")
 }
 
 fn words(text: &str) -> impl Iterator<Item = &str> {

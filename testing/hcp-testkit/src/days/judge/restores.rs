@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 
 use super::Judge;
-use crate::days::answer::NamedData;
+use crate::days::answer::{NamedData, states_doubt};
 use crate::days::ledger::StateId;
 use crate::days::{Answer, Choice, Contents, Fault, FaultKind, Host};
 
@@ -138,8 +138,7 @@ impl Judge {
         let head = self.ledger.head();
         let may_doubt = self.has_compacted && !self.is_plain_day();
         let is_true = |line: &str| {
-            may_doubt && line.contains("not proved")
-                || self.has_backup_of_copy && is_about_copy(line)
+            may_doubt && states_doubt(line) || self.has_backup_of_copy && is_about_copy(line)
         };
         let warning = plan.warnings().find(|line| !is_true(line));
         if !plan.is_success {
