@@ -409,8 +409,8 @@ impl fmt::Display for Reason {
                 "the old data of {member} may hold writes that the cluster lacks, so they are \
                  left as they are: check whether etcd's clients miss any recent writes. To allow \
                  a replacement without those writes, accept the cluster as it is (its current \
-                 data then counts as correct). Data that a repair has already set aside stay \
-                 until you delete them by hand"
+                 data then counts as correct); if a repair has already set these data aside, and you \
+                 do not need them, delete them by hand"
             ),
             Self::NeverSeen { member } => write!(
                 f,

@@ -179,7 +179,7 @@ impl ErrorKind {
                 "fix the target, or check that its Content-Type names the right format"
             }
             Self::InvalidValue | Self::ExpectedLineEnd => {
-                "fix the target; if the line looks right, check that it ends with LF and not with \
+                "fix the program that exposes these metrics; if the line looks right, check that it ends with LF and not with \
                  CRLF"
             }
             _ => {

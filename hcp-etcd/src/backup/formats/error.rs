@@ -28,7 +28,7 @@ pub(in crate::backup) const NO_RECIPIENTS: &str = "attachments are stored only e
 pub(in crate::backup) const NO_SIGNING_KEY: &str = "a new backup would have no trusted signature";
 /// The end of the problem of a drill that cannot start etcd.
 pub(in crate::backup) const NO_ETCD: &str = "install etcd, or name the directory of its programs";
-/// The beginning of the problem of a damaged record. Another backup is no remedy for it.
+/// The prefix of the problem text for a damaged record file. Using another backup does not help.
 pub(in crate::backup) const BOOKKEEPING: &str = "(a bookkeeping file without backup data)";
 
 /// An error of a backup, a restore or a drill.
@@ -283,8 +283,9 @@ fn damage_remedy(object: &str, problem: &str) -> &'static str {
     // A second clause is the problem's own next step.
     if problem.starts_with(BOOKKEEPING) || problem.contains("; ") {
         ""
-    } else if object.contains("/changes/") {
-        "; use a point in time before these recorded changes, or a backup taken after them"
+    } else if object.ends_with(".segments") {
+        "; the two numbers in the file's name are its first and last etcd revision: restore an \
+         earlier revision, or a backup with a later one"
     } else {
         "; use another backup, or take a new one"
     }
@@ -442,4 +443,23 @@ pub(in crate::backup) fn unusable_file(path: &Path) -> impl Fn(io::Error) -> Bac
 
 pub(in crate::backup) fn damaged(path: &object_store::path::Path, problem: &str) -> BackupError {
     BackupError::Damaged { object: path.to_string(), problem: problem.to_owned() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_remedy_fits_the_kind_of_the_damaged_file() {
+        let record = format!("{BOOKKEEPING} is damaged");
+        for (file, problem, end) in [
+            ("main/a.db", "is truncated", "use another backup, or take a new one"),
+            ("main/a.db", "is missing; try again", "is missing; try again"),
+            ("main/changes/a/1-2-a.segments", "is truncated", "a backup with a later one"),
+            ("main/changes/a/proof", &record, "is damaged"),
+        ] {
+            let message = damaged(&file.into(), problem).to_string();
+            assert!(message.ends_with(end), "{message}");
+        }
+    }
 }

@@ -132,8 +132,8 @@ impl HostedEtcd {
             Err(problem) => etcd.ask_pods(guesses).await.map_err(|why| {
                 let page = ManualPage("LAYOUTS");
                 unsuitable(format!(
-                    "{problem}. That needs no fix if the pods can be asked for the members \
-                     instead, but {why}; if no member can start, follow \"Restore by hand\" in {page}"
+                    "{problem}, so the pods were asked for the members instead, but \
+                     {why}; if no member can start, follow \"Restore by hand\" in {page}"
                 ))
             })?,
         };

@@ -977,6 +977,7 @@ async fn a_pool_that_cannot_be_read_says_so() -> Result {
     let tells = async {
         let error = errors.recv().await.flatten().ok_or("no error")?;
         assert!(error.contains("garbled cannot be read") && error.contains("1d"), "{error}");
+        assert!(error.contains("correct this value in spec.nodeDrainTimeout"), "{error}");
         let status = pools.get(pool.name).await?.data["status"].to_string();
         assert!(status.contains("cannot be read") && !status.contains("Finished"), "{status}");
         set("24h").await?;
