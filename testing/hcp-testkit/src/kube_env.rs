@@ -88,7 +88,7 @@ impl KubeEnv {
         KubeEnvBuilder::default()
     }
 
-    /// Returns a client of the administrator. It only works in the Tokio runtime that started the environment.
+    /// Returns a client of the administrator. It works as long as the Tokio runtime that started the environment runs.
     #[must_use]
     pub fn client(&self) -> Client {
         self.client.clone()

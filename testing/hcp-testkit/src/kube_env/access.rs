@@ -1,6 +1,8 @@
 //! Access to the servers: client certificates, kubeconfig files and clients.
 
+use std::future::poll_fn;
 use std::path::Path;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -18,6 +20,7 @@ use rustls::RootCertStore;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use serde_json::json;
+use tokio::runtime::Handle;
 use tokio::task::spawn_blocking;
 use tower::retry::Policy;
 use tower::{BoxError, ServiceBuilder};
@@ -88,11 +91,11 @@ impl Access {
 
     /// Creates a client like `Client::try_from`, but without setting a crypto provider for the whole process.
     fn build(&self, config: Config) -> Result<Client, TestkitError> {
-        if tokio::runtime::Handle::try_current().is_err() {
+        let Ok(runtime) = Handle::try_current() else {
             return Err(TestkitError::Unexpected(
                 "create the client inside a Tokio runtime".into(),
             ));
-        }
+        };
         let mut http = HttpConnector::new();
         http.enforce_http(false);
         http.set_nodelay(true);
@@ -103,9 +106,23 @@ impl Access {
             .layer(headers.map_err(TestkitError::kube("set the headers of a client"))?)
             .retry(BusyReads(RetryPolicy::server_retry()))
             .map_err(BoxError::from)
+            .map_future(move |response| in_runtime(runtime.clone(), response))
             .service(HyperClient::builder(TokioExecutor::new()).build(https));
         Ok(Client::new(service, config.default_namespace))
     }
+}
+
+/// Polls a request in the context of the client's runtime, so that a new connection belongs to that runtime.
+///
+/// Otherwise the connection would belong to the caller's runtime, and would close at the end of the caller's test, while
+/// another test has taken the connection from the pool.
+async fn in_runtime<F: Future>(runtime: Handle, request: F) -> F::Output {
+    let mut request = pin!(request);
+    poll_fn(|context| {
+        let _entered = runtime.enter();
+        request.as_mut().poll(context)
+    })
+    .await
 }
 
 /// Repeats reads that get 429, as the default client of kube does. The server gives that answer while it fills the cache of a kind.

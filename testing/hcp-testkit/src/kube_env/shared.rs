@@ -31,7 +31,7 @@ pub struct SharedKubeEnv {
 #[non_exhaustive]
 #[expect(missing_debug_implementations, reason = "`Client` has no `Debug`")]
 pub struct KubeShare {
-    /// The server. Do not use its client, whose connections close when another test ends.
+    /// The server.
     pub env: Arc<KubeEnv>,
     /// An administrator's client for this test.
     pub client: Client,

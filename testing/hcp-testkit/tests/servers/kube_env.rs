@@ -6,6 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use futures_util::{StreamExt, TryStreamExt};
 use hcp_testkit::{KubeEnv, TestkitError, eventually};
 use k8s_openapi::api::core::v1::ConfigMap;
@@ -218,4 +219,36 @@ fn only_the_owner_can_read_the_keys(env: &KubeEnv) {
     assert_eq!(keys.len(), 3, "{keys:?}");
     assert!(keys.iter().all(|key| mode(key) == 0o600), "{keys:?}");
     assert_eq!(mode(env.dir()), 0o700);
+}
+
+/// Tests that share a server have different runtimes, and the client has one pool of connections.
+#[tokio::test]
+async fn a_request_survives_the_end_of_another_runtime_that_has_used_the_client() {
+    const CONNECTIONS: usize = 8;
+    let env = KubeEnv::builder().start().await.unwrap();
+    let maps = Api::<ConfigMap>::namespaced(env.client(), "default");
+
+    let other = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
+    let other = other.unwrap();
+    let reads = (0..CONNECTIONS).map(|_| {
+        let maps = maps.clone();
+        other.spawn(async move { maps.get_opt("absent").await })
+    });
+    for read in join_all(reads).await {
+        assert_eq!(read.unwrap().unwrap(), None);
+    }
+
+    // An open watch occupies its connection, so the watches take all idle connections.
+    let params = WatchParams::default().fields("metadata.name=late").disable_bookmarks();
+    let mut watches = Vec::new();
+    for _ in 0..CONNECTIONS {
+        watches.push(maps.watch(&params, "0").await.unwrap().boxed());
+    }
+    tokio::task::spawn_blocking(|| drop(other)).await.unwrap();
+
+    kubectl(&env, "create configmap late");
+    for mut watch in watches {
+        let event = tokio::time::timeout(PATIENCE, watch.try_next()).await.unwrap();
+        assert!(matches!(event, Ok(Some(WatchEvent::Added(_)))), "{event:?}");
+    }
 }

@@ -29,7 +29,6 @@ pub(super) const fn new_server() -> SharedKubeEnv {
     })
 }
 
-/// The server's own client loses its connections whenever a test that has used that client ends.
 pub(super) async fn create_namespace(client: &Client, name: &str) -> kube::Result<Namespace> {
     let mut namespace = Namespace::default();
     namespace.metadata.name = Some(name.to_owned());
