@@ -67,10 +67,11 @@ impl Record {
         let map = maps.get_opt(&name).await;
         let map = map.map_err(ControllerError::api(format!("read ConfigMap {place}")))?;
         let stored = map.as_ref().map(Content::parse).transpose().map_err(|cause| {
-            let advice = if cause.starts_with("its format") {
-                "another program or version has written it; resume with that one, or"
-            } else {
-                "the rollout's saved progress in it is damaged;"
+            let advice = match cause {
+                RecordError::OtherFormat(_) => {
+                    "another program or version has written it; resume with that one, or"
+                }
+                RecordError::DamagedKey(..) => "the rollout's saved progress in it is damaged;",
             };
             ControllerError::Refused(format!(
                 "ConfigMap {place} cannot be read: {cause}; {advice} wait until no node is being \
@@ -155,22 +156,31 @@ impl Record {
     }
 }
 
+/// The reason why a record cannot be read.
+#[derive(Debug, thiserror::Error)]
+enum RecordError {
+    #[error("its format is {0:?}, and not {FORMAT:?}")]
+    OtherFormat(String),
+    #[error("key `{0}`: {1}")]
+    DamagedKey(&'static str, serde_json::Error),
+}
+
 impl Content {
-    fn parse(map: &ConfigMap) -> Result<Self, String> {
+    fn parse(map: &ConfigMap) -> Result<Self, RecordError> {
         let text = |key: &str| map.data.as_ref().and_then(|data| data.get(key)).map(String::as_str);
         let format = text("format").unwrap_or_default();
         if !["1", FORMAT].contains(&format) {
-            return Err(format!("its format is {format:?}, and not {FORMAT:?}"));
+            return Err(RecordError::OtherFormat(format.to_owned()));
         }
         let updates = serde_json::from_str(text("nodes").unwrap_or_default());
         let lock = text("lock").map(serde_json::from_str).transpose();
         let budgets = serde_json::from_str(text("budgets").unwrap_or("{}"));
         let workloads = serde_json::from_str(text(WORKLOADS).unwrap_or("[]"));
         Ok(Self {
-            workloads: workloads.map_err(|error| format!("key `{WORKLOADS}`: {error}"))?,
-            budgets: budgets.map_err(|error| format!("key `budgets`: {error}"))?,
-            updates: updates.map_err(|error| format!("key `nodes`: {error}"))?,
-            lock: lock.map_err(|error| format!("key `lock`: {error}"))?,
+            workloads: workloads.map_err(|error| RecordError::DamagedKey(WORKLOADS, error))?,
+            budgets: budgets.map_err(|error| RecordError::DamagedKey("budgets", error))?,
+            updates: updates.map_err(|error| RecordError::DamagedKey("nodes", error))?,
+            lock: lock.map_err(|error| RecordError::DamagedKey("lock", error))?,
         })
     }
 
@@ -227,7 +237,7 @@ mod tests {
         {
             let mut map = map(FORMAT_1);
             map.data.as_mut().unwrap().insert(key.to_owned(), value.to_owned());
-            let error = Content::parse(&map).unwrap_err();
+            let error = Content::parse(&map).unwrap_err().to_string();
             assert!(error.contains(cause), "{error}");
         }
     }
