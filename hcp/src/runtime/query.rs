@@ -9,7 +9,7 @@ use futures_util::{FutureExt as _, StreamExt as _, stream};
 use hcp_core::api::{HostedCluster, NodePool};
 use hcp_core::{OPERATOR_NAMESPACE, kube_error, list_in_pages, with_time_limit};
 use hcp_etcd::backup::BackupStore;
-use hcp_etcd::kube::{Access, HostedEtcd};
+use hcp_etcd::kube::{Access, HostedEtcd, api_remedy};
 use hcp_etcd::{Clock as _, SystemClock};
 use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::api::core::v1::Pod;
@@ -76,9 +76,7 @@ pub struct StatusQuery {
 #[derive(Debug, thiserror::Error)]
 pub enum StatusError {
     /// The clusters or their pools cannot be listed.
-    #[error(
-        "cannot list {resource}; check that this is a management cluster, and your permissions"
-    )]
+    #[error("cannot list {resource}; {}", listing_remedy(source))]
     Api {
         /// The resource, such as `nodepools`.
         resource: String,
@@ -91,6 +89,16 @@ pub enum StatusError {
         /// The name, with the namespace of the query.
         name: String,
     },
+}
+
+/// Only a management cluster knows the resources of HyperShift.
+fn listing_remedy(error: &kube::Error) -> &'static str {
+    match error {
+        kube::Error::Api(status) if status.code == 404 => {
+            "check that your kubeconfig and context point to a HyperShift management cluster"
+        }
+        _ => api_remedy(error),
+    }
 }
 
 impl StatusError {
@@ -345,5 +353,22 @@ async fn pods(
     match list_in_pages(&api, &ListParams::default(), &mut note).await {
         Ok(_) => Seen::Read(pods),
         Err(error) => Seen::of_error(&error),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_remedy_of_a_failed_listing_fits_the_answer() {
+        for (code, words) in
+            [(401, "log in"), (403, "RBAC"), (404, "management cluster"), (503, "try again")]
+        {
+            let status = serde_json::from_value(serde_json::json!({ "code": code })).unwrap();
+            let source = Box::new(kube::Error::Api(status));
+            let error = StatusError::Api { resource: "nodepools".to_owned(), source }.to_string();
+            assert!(error.contains(words), "{error}");
+        }
     }
 }
