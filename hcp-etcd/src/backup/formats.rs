@@ -21,6 +21,7 @@ pub(super) mod listing;
 pub(super) mod loss;
 pub(super) mod manifest;
 pub(super) mod moment;
+pub(super) mod orphan;
 pub(super) mod pipe;
 pub(super) mod refusal;
 pub(super) mod run;

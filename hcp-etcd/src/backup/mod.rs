@@ -89,6 +89,7 @@ pub use formats::listing::{Flaw, Flawed, Listing};
 pub use formats::loss::{EarlierDeletion, Loss};
 pub use formats::manifest::Backup;
 pub use formats::moment::{Folded, Moment, Recorded, SegmentCheck, Span, UnprovedSeam, Unusable};
+pub use formats::orphan::OrphanSnapshot;
 pub use formats::refusal::{RestoreRefusal, Survivor};
 pub use formats::run::{DataPlace, FoldRecipe};
 #[cfg(feature = "signatures")]

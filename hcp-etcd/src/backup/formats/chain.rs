@@ -3,12 +3,10 @@
 use std::cmp::Reverse;
 
 use jiff::Timestamp;
-use jiff::civil::DateTime;
-use jiff::tz::TimeZone;
 use object_store::path::Path;
 
 use crate::backup::Backup;
-use crate::backup::formats::manifest::{STEM, directory, stem};
+use crate::backup::formats::manifest::{directory, stem, time_of};
 
 /// The recorded changes of one history of one etcd.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -133,8 +131,4 @@ fn owner_of(backup: &Backup) -> String {
 
 pub(in crate::backup) fn owner(cluster: crate::ClusterId, openshift_id: Option<&str>) -> String {
     format!("{cluster}-{}", openshift_id.unwrap_or("none"))
-}
-
-fn time_of(text: &str) -> Option<Timestamp> {
-    TimeZone::UTC.to_timestamp(DateTime::strptime(STEM, text).ok()?).ok()
 }

@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::loss::Acceptance;
-use crate::backup::{Backup, BackupError};
+use crate::backup::{Backup, BackupError, OrphanSnapshot};
 use crate::time::whole_seconds;
 
 /// All that a store has of one cluster. [`BackupStore::listing`](crate::backup::BackupStore::listing) returns it.
@@ -18,6 +18,8 @@ pub struct Listing {
     pub backups: Vec<Backup>,
     /// The entries with a flaw, the last written first. Show them wherever you show the backups.
     pub flawed: Vec<Flawed>,
+    /// The snapshots without a manifest, except for a snapshot that [`Flaw::ManifestLost`] reports.
+    pub orphan_snapshots: Vec<OrphanSnapshot>,
     /// The number of older manifests that a [recent listing](crate::backup::BackupStore::recent_listing) has
     /// not read.
     #[doc(hidden)]

@@ -5,6 +5,8 @@ use std::hash::{BuildHasher as _, RandomState};
 use std::time::Duration;
 
 use jiff::Timestamp;
+use jiff::civil::DateTime;
+use jiff::tz::TimeZone;
 use object_store::path::Path;
 use serde::{Deserialize, Serialize};
 
@@ -32,7 +34,7 @@ pub(in crate::backup) const SAVE_KEY: &str = "copy the key to a safe place outsi
     store, then add its name to the backup store's setting `saved_keys`, so that later backups \
     count as complete";
 /// The form of a time in a name.
-pub(in crate::backup) const STEM: &str = "%Y%m%dT%H%M%S%.3fZ";
+const STEM: &str = "%Y%m%dT%H%M%S%.3fZ";
 /// The extensions of an attachment's file.
 const ATTACHMENT: &str = "json.age";
 /// The extension of a manifest's signature.
@@ -333,6 +335,11 @@ pub(in crate::backup) fn new_file(slot: Timestamp) -> String {
 /// Returns the beginning of the names of a backup's files. `slot` is the time at which the backup was due.
 pub(in crate::backup) fn stem(slot: Timestamp) -> String {
     slot.strftime(STEM).to_string()
+}
+
+/// Returns the time that a [`stem`] stands for.
+pub(in crate::backup) fn time_of(stem: &str) -> Option<Timestamp> {
+    TimeZone::UTC.to_timestamp(DateTime::strptime(STEM, stem).ok()?).ok()
 }
 
 /// Returns the [`stem`] in the name of a file, or `None` if the file does not belong to a backup.

@@ -5,6 +5,8 @@ use std::fmt;
 use jiff::Timestamp;
 use serde::Serialize;
 
+use super::orphan::OrphanSnapshot;
+
 /// A fact that may make a person choose other data. It prevents no restore.
 #[non_exhaustive]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -117,6 +119,12 @@ pub enum DataWarning {
     PeerUrlsDropped {
         /// The URLs that the restored cluster lacks.
         peer_urls: Vec<String>,
+    },
+    /// The store has a later snapshot than the chosen data, but that snapshot has no manifest.
+    #[non_exhaustive]
+    LaterSnapshot {
+        /// The snapshot.
+        snapshot: OrphanSnapshot,
     },
 }
 
@@ -271,6 +279,7 @@ impl fmt::Display for DataWarning {
                  second cluster, and leaves the backup store unchanged",
                 peer_urls.join(", ").escape_debug()
             ),
+            Self::LaterSnapshot { snapshot } => write!(f, "newer data may exist: {snapshot}"),
             Self::NotCompared { holder, problem } => write!(
                 f,
                 "{} was not checked for newer data: {}",

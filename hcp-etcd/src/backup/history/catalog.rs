@@ -16,6 +16,7 @@ use crate::backup::formats::last_proof::LastProof;
 use crate::backup::formats::listing::{Flaw, Flawed};
 use crate::backup::formats::loss::Acceptance;
 use crate::backup::formats::moment::{Recorded, Span, Unusable};
+use crate::backup::formats::orphan::OrphanSnapshot;
 use crate::backup::formats::run::{FoldRecipe, Run};
 use crate::backup::formats::step::ClockStep;
 use crate::time::after;
@@ -38,6 +39,7 @@ pub(in crate::backup) struct BackupCatalog {
     /// The last restores that a quorum has finished, the newest first.
     pub(in crate::backup) restores: Vec<Run>,
     pub(in crate::backup) flawed: Vec<Flawed>,
+    pub(in crate::backup) orphan_snapshots: Vec<OrphanSnapshot>,
     /// The files that cannot be understood.
     pub(in crate::backup) unknown: Vec<Unusable>,
     pub(in crate::backup) chosen: ChosenClusters,

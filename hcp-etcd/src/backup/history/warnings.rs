@@ -19,6 +19,9 @@ impl BackupCatalog {
         }
         let Some(restore_target) = restore_target else { return warnings };
         warnings.extend(self.living_copies());
+        for orphan in self.orphan_snapshots.iter().filter(|it| it.may_be_newer_than(chosen)) {
+            warnings.push(DataWarning::LaterSnapshot { snapshot: orphan.clone() });
+        }
         if let Some(restore_point) = self.before_loss()
             && restore_point.revision > chosen.revision
             && self.restores.first().is_none_or(|run| run.precedes(restore_point.backup))

@@ -109,8 +109,12 @@ impl BackupStore {
         restore_target: RestoreTarget,
     ) -> Result<Chosen, BackupError> {
         let Some(restore_point) = catalog.choose(restore_target)? else {
-            let problem =
-                format!("the store has no backup of {cluster}; check the name and the store");
+            let problem = match catalog.orphan_snapshots.first() {
+                Some(orphan) => format!("the store has no complete backup of {cluster}: {orphan}"),
+                None => {
+                    format!("the store has no backup of {cluster}; check the name and the store")
+                }
+            };
             let file = self.unstored_backup(cluster).cloned();
             return file
                 .map(|backup| self.stored(backup))

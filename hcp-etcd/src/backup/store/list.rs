@@ -14,7 +14,7 @@ use crate::backup::formats::copies::ChosenClusters;
 use crate::backup::formats::loss::Acceptance;
 use crate::backup::formats::manifest::{StoredFile, directory, id_of, is_snapshot, stem_of};
 use crate::backup::history::catalog::BackupCatalog;
-use crate::backup::{Backup, BackupError, Flaw, Flawed, Listing};
+use crate::backup::{Backup, BackupError, Flaw, Flawed, Listing, OrphanSnapshot};
 use crate::clock::{Clock, SystemClock};
 use crate::time::after;
 
@@ -43,9 +43,11 @@ pub(in crate::backup) struct Found {
 impl Found {
     /// Fails if another attempt may read a manifest.
     pub(super) fn into_listing(self) -> Result<Listing, BackupError> {
-        let Self { backups, acceptance, flawed, errors, unread, .. } = self;
+        let Self { files, backups, acceptance, flawed, errors, unread, .. } = self;
+        let mut orphan_snapshots = orphan_snapshots(&files);
+        orphan_snapshots.retain(|orphan| !flawed.iter().any(|entry| is_about(entry, orphan)));
         let passing = errors.into_iter().find(BackupError::is_retryable);
-        passing.map_or(Ok(Listing { backups, flawed, unread, acceptance }), Err)
+        passing.map_or(Ok(Listing { backups, flawed, orphan_snapshots, unread, acceptance }), Err)
     }
 
     /// Returns `true` if there is a manifest with this name, even if it cannot be used.
@@ -275,7 +277,21 @@ fn manifests(files: &[ObjectMeta]) -> impl Iterator<Item = &Path> {
     paths.filter(|path| path.extension() == Some("json") && stem_of(path).is_some())
 }
 
-/// Older snapshots without a manifest are not reported, because `prune` deletes the manifest first.
+/// Returns the snapshots without a manifest, the newest first.
+pub(super) fn orphan_snapshots(files: &[ObjectMeta]) -> Vec<OrphanSnapshot> {
+    let described: BTreeSet<_> = manifests(files).map(stem_of).collect();
+    let paths = files.iter().map(|file| &file.location);
+    let undescribed = paths.filter(|path| !described.contains(&stem_of(path)));
+    let mut orphans: Vec<_> = undescribed.filter_map(OrphanSnapshot::of).collect();
+    orphans.sort_by_key(|orphan| Reverse(orphan.time));
+    orphans
+}
+
+fn is_about(entry: &Flawed, orphan: &OrphanSnapshot) -> bool {
+    entry.manifest.strip_suffix(".json").is_some_and(|stem| orphan.path.starts_with(stem))
+}
+
+/// An older snapshot without a manifest is no flaw, because `prune` deletes the manifest first.
 fn lost_manifest(cluster: &str, files: &[ObjectMeta], now: Timestamp) -> Option<Flawed> {
     let is_old_snapshot = |file: &&ObjectMeta| {
         is_snapshot(&file.location) && after(written_at(file), READING_BACK) < now

@@ -6,12 +6,12 @@ use jiff::Timestamp;
 use object_store::path::Path;
 use tracing::warn;
 
-use crate::backup::formats::manifest::{is_snapshot, stem_of};
+use crate::backup::formats::manifest::{is_snapshot, stem, stem_of};
 use crate::backup::{Backup, BackupError, Flaw, Listing, RestoreRefusal, Retention};
 use crate::clock::{Clock, SystemClock};
 use crate::time::after;
 
-use super::list::Found;
+use super::list::{Found, orphan_snapshots};
 use super::objects::written_at;
 use super::{BackupStore, LEFT_OVER};
 
@@ -30,7 +30,8 @@ impl BackupStore {
     /// The backups that `latest`, `last-good` or a recording build on stay as well.
     ///
     /// Also deletes files that killed processes have left behind, if those files are a day older
-    /// than the newest file.
+    /// than the newest file. While a data loss or a mass deletion is not resolved, a snapshot without
+    /// a manifest stays if it is newer than the last good backup.
     ///
     /// # Errors
     /// [`BackupError::Damaged`] if the newest backup is damaged. Then nothing was deleted. If the
@@ -227,6 +228,7 @@ impl BackupStore {
         now: Timestamp,
     ) -> Result<(), BackupError> {
         let spoilt = found.spoilt();
+        let maybe_last_good = maybe_last_good(found);
         let files_of =
             |backup: &Backup| [backup.path(), backup.attachment_path(), backup.signature_path()];
         let owned: BTreeSet<_> = found.backups.iter().flat_map(files_of).collect();
@@ -235,9 +237,15 @@ impl BackupStore {
             // A person may still want the snapshot of a damaged manifest.
             let is_needed = file.location.extension() == Some("json")
                 || spoilt.contains(stem)
+                || maybe_last_good.contains(stem)
                 || owned.contains(&file.location);
             if !is_needed && after(written_at(file), LEFT_OVER) < now {
                 self.delete_object(&file.location).await?;
+                if is_snapshot(&file.location) {
+                    warn!(target: "hcp_etcd::unchecked", cluster, file = %file.location,
+                        "deleted a snapshot without a manifest, which was more than a day old; an \
+                        interrupted backup or deletion leaves such a file behind");
+                }
             }
         }
         self.remove_unfinished(cluster, LEFT_OVER);
@@ -293,4 +301,19 @@ impl BackupStore {
         }
         Ok(replaced)
     }
+}
+
+/// Returns the stems of the snapshots without a manifest that may have the last good data: after each of them, the
+/// store has only backups from after a data loss or a mass deletion.
+fn maybe_last_good(found: &Found) -> BTreeSet<String> {
+    let is_taken = |it: &&Backup| it.imported.is_none() && it.folded.is_none() && !it.is_of_copy();
+    let mut taken = found.backups.iter().filter(is_taken).peekable();
+    let Some(&newest) = taken.peek() else { return BTreeSet::new() };
+    let last_good = taken.find(|it| it.open_loss().is_none() && it.open_deletion().is_none());
+    let mut orphans = orphan_snapshots(&found.files);
+    orphans.retain(|orphan| {
+        !orphan.may_be_newer_than(newest)
+            && last_good.is_none_or(|good| orphan.may_be_newer_than(good))
+    });
+    orphans.iter().map(|orphan| stem(orphan.time)).collect()
 }

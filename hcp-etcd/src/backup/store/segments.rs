@@ -8,7 +8,7 @@ use object_store::path::Path;
 use object_store::{Error, ObjectMeta, ObjectStoreExt as _, PutPayload};
 use tracing::warn;
 
-use super::list::Found;
+use super::list::{Found, orphan_snapshots};
 use super::objects::entry_of;
 use super::{BackupStore, READERS};
 use crate::backup::formats::batch::Batch;
@@ -191,6 +191,7 @@ impl BackupStore {
     ) -> Result<(), BackupError> {
         catalog.restores = Box::pin(self.finished_restores(cluster, files)).await?;
         catalog.chosen = self.chosen_clusters(cluster, files).await?;
+        catalog.orphan_snapshots = orphan_snapshots(files);
         let path = LastProof::path(cluster);
         if entry_of(&path, files).is_some() {
             match self.record(&path, files).await {

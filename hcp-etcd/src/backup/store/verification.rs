@@ -1,7 +1,9 @@
 //! [`Verification`]: reads all that a store has of one cluster.
 
 use super::BackupStore;
-use crate::backup::{Backup, BackupError, Checked, Flawed, Listing, Recorded, SegmentCheck};
+use crate::backup::{
+    Backup, BackupError, Checked, Flawed, Listing, OrphanSnapshot, Recorded, SegmentCheck,
+};
 
 /// The findings of [`BackupStore::verify_all`]. Only [`is_whole`](Self::is_whole) means that all is
 /// well.
@@ -14,6 +16,8 @@ pub struct Verification {
     pub failed: Vec<(Backup, BackupError)>,
     /// The entries that cannot be trusted.
     pub flawed: Vec<Flawed>,
+    /// The snapshots that were not verified, because they have no manifest.
+    pub orphan_snapshots: Vec<OrphanSnapshot>,
     /// The spans of the recording, and its files that cannot be used.
     pub recorded: Recorded,
     /// The damaged segments, and the unproved seams.
@@ -22,6 +26,7 @@ pub struct Verification {
 
 impl Verification {
     /// Returns `true` if there is a good backup, and no file is damaged, flawed, missing or unread.
+    /// The [`orphan_snapshots`](Self::orphan_snapshots) do not count, because a running backup has one.
     #[must_use]
     pub fn is_whole(&self) -> bool {
         !self.good.is_empty()
@@ -41,13 +46,14 @@ impl BackupStore {
     /// [`BackupError::Config`] if the store has nothing under this name, because an empty result
     /// would look like success. [`BackupError::Store`] if the store cannot list its files.
     pub async fn verify_all(&self, cluster: &str) -> Result<Verification, BackupError> {
-        let Listing { backups, flawed, .. } = self.listing(cluster).await?;
-        if backups.is_empty() && flawed.is_empty() {
+        let Listing { backups, flawed, orphan_snapshots, .. } = self.listing(cluster).await?;
+        if backups.is_empty() && flawed.is_empty() && orphan_snapshots.is_empty() {
             let problem = format!("the store has no backup of {cluster}, so nothing was verified");
             return Err(BackupError::Config(problem));
         }
         let mut verification = self.verify_each(&backups).await;
         verification.flawed = flawed;
+        verification.orphan_snapshots = orphan_snapshots;
         verification.segments = self.verify_segments(cluster).await?;
         verification.recorded = self.recorded(cluster, &backups).await?;
         Ok(verification)

@@ -277,6 +277,11 @@ async fn a_restore_and_a_salvage_warn_of_a_newer_recording() {
         assert!(salvage.contains(WARNING) && !salvage.contains("To lose the fewest writes"));
         world.put("not recorded").await;
         assert!(world.salvage().await.to_string().contains("To lose the fewest writes"));
+
+        let orphan = "clusters/prod/20990101T000000.000Z-0123456789abcdef.db";
+        assert!(!plan().await.contains("has no manifest"));
+        std::fs::write(world.s3.bucket().join(orphan), "").unwrap();
+        assert!(plan().await.contains(&format!("newer data may exist: the snapshot {orphan}")));
     };
     world.with_operators(test.boxed_local()).await;
 }

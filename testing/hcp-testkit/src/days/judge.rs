@@ -35,6 +35,8 @@ pub(super) struct Judge {
     pub(super) disasters: usize,
     pub(super) has_compacted: bool,
     pub(super) has_replaced_keys: bool,
+    /// `true` once a protector has run, which takes backups while the user runs commands.
+    pub(super) has_run_protector: bool,
     /// `true` while the store has a mass deletion that the user has intended.
     pub(super) has_cleaned_up: bool,
     /// `true` if a copy was backed up under the name of the original.

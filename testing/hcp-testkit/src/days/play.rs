@@ -178,6 +178,7 @@ impl<W: World> Play<'_, W> {
     pub(super) fn protect(&mut self, is_on: bool) -> Played {
         if self.settings.has_protector && self.is_protected != is_on {
             self.is_protected = is_on;
+            self.judge.has_run_protector |= is_on;
             self.world.protect(is_on)?;
         }
         Ok(())

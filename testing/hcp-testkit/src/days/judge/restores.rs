@@ -25,6 +25,11 @@ fn is_about_copy(warning: &str) -> bool {
     warning.contains("a copy of this etcd is backed up")
 }
 
+/// A protector can be writing a backup, or can have been killed meanwhile. This warning excuses no loss either.
+fn is_about_unfinished_backup(warning: &str) -> bool {
+    warning.contains("in the backup store has no manifest")
+}
+
 impl Judge {
     /// `served` has the contents of each member. The restored state becomes the head of the ledger.
     pub(in crate::days) fn check_restore(
@@ -45,7 +50,8 @@ impl Judge {
             let has_doubt = self.has_compacted && plans.iter().any(|plan| plan.has_doubt());
             self.check_choice(attempt, restored, has_doubt);
         }
-        if plans.iter().all(|plan| plan.warnings().all(is_about_copy)) {
+        let is_no_excuse = |line: &str| is_about_copy(line) || is_about_unfinished_backup(line);
+        if plans.iter().all(|plan| plan.warnings().all(is_no_excuse)) {
             self.check_nothing_is_left(restored, &served[0]);
         }
         let best = self.holdings.newest_towards(self.good(), &self.ledger);
@@ -138,7 +144,9 @@ impl Judge {
         let head = self.ledger.head();
         let may_doubt = self.has_compacted && !self.is_plain_day();
         let is_true = |line: &str| {
-            may_doubt && states_doubt(line) || self.has_backup_of_copy && is_about_copy(line)
+            may_doubt && states_doubt(line)
+                || self.has_backup_of_copy && is_about_copy(line)
+                || self.has_run_protector && is_about_unfinished_backup(line)
         };
         let warning = plan.warnings().find(|line| !is_true(line));
         if !plan.is_success {
