@@ -277,14 +277,17 @@ async fn list(
     clusters: &Selection,
     kube: &Kube,
 ) -> Result<Answer> {
-    let Listing { backups, flawed, .. } = store.listing(cluster).await?;
+    let Listing { backups, flawed, orphan_snapshots, .. } = store.listing(cluster).await?;
     for entry in &flawed {
         note(format!("warning: {entry}"));
+    }
+    for orphan in &orphan_snapshots {
+        note(format!("note: {orphan}"));
     }
     let recorded = store.recorded(cluster, &backups).await?;
     if backups.is_empty() && flawed.is_empty() {
         let has_segments = !recorded.spans.is_empty() || !recorded.unusable.is_empty();
-        if clusters.name().is_some() && !has_segments {
+        if clusters.name().is_some() && !has_segments && orphan_snapshots.is_empty() {
             require_cluster(kube, cluster).await?;
         }
         note(format!("the store has no backup of {cluster}"));

@@ -1,5 +1,6 @@
 //! The flags that choose a store, and a backup in it.
 
+use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, bail};
@@ -67,7 +68,19 @@ impl Store {
 
     /// Opens the store for writing, and creates a missing directory.
     pub(crate) fn create(&self) -> Result<BackupStore> {
-        Ok(self.to_write()?.open()?)
+        let config = self.to_write()?;
+        // An unmounted volume leaves an empty mount point.
+        let is_empty = fs::read_dir(&config.url).is_ok_and(|mut entries| entries.next().is_none());
+        let is_new = is_empty || is_missing_directory(&config);
+        let store = config.open()?;
+        if is_new {
+            note(format!(
+                "note: the directory {:?} was missing or empty, so it is now a new, empty backup \
+                 store; if you expected earlier backups there, check the path, and that its volume is mounted",
+                config.url
+            ));
+        }
+        Ok(store)
     }
 
     /// Opens a store that exists, for writing.
@@ -210,9 +223,13 @@ pub(crate) fn variable(name: &str) -> Option<String> {
     std::env::var_os(name).filter(|value| !value.is_empty())?.into_string().ok()
 }
 
-fn existing(config: &StoreConfig) -> Result<BackupStore> {
+fn is_missing_directory(config: &StoreConfig) -> bool {
     let has_scheme = config.url.split('/').next().is_some_and(|first| first.contains(':'));
-    if !has_scheme && !Path::new(&config.url).is_dir() {
+    !has_scheme && !Path::new(&config.url).is_dir()
+}
+
+fn existing(config: &StoreConfig) -> Result<BackupStore> {
+    if is_missing_directory(config) {
         bail!(
             "there is no directory {:?}, which is given as the backup store; check the path in \
             --store, in HCP_STORE, or in store.url of the configuration file",
@@ -256,6 +273,12 @@ async fn newest(store: &BackupStore, cluster: &str) -> Result<Option<Backup>> {
              restored beside the original) has the newer backup {}",
             backup.id(),
             copy.id()
+        ));
+    }
+    for orphan in listing.orphan_snapshots.iter().filter(|it| it.may_be_newer_than(backup)) {
+        note(format!(
+            "warning: this command uses the backup {}, but newer data may exist: {orphan}",
+            backup.id()
         ));
     }
     let spans = store.recorded(cluster, &listing.backups).await?.spans;

@@ -41,7 +41,10 @@ pub(crate) struct Accept {
 impl Prune {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
         let (store, cluster) = (self.store.read()?, kube.stored_name(&self.cluster)?);
-        let backups = listing(&store, &cluster).await?.backups;
+        let Listing { backups, orphan_snapshots, .. } = listing(&store, &cluster).await?;
+        for orphan in &orphan_snapshots {
+            note(format!("note: {orphan}"));
+        }
         let (all, retention) = (backups.len(), self.retention.retention());
         match store.recorded(&cluster, &backups).await {
             Ok(recorded) if recorded.spans.is_empty() => {}

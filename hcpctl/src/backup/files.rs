@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
 use hcp::core::jiff::Timestamp;
-use hcp::etcd::backup::{Backup, BackupStore, ImportOptions, Moment};
+use hcp::etcd::backup::{Backup, BackupStore, ImportOptions, Listing, Moment};
 
 use super::rows;
 use crate::cluster::Kube;
@@ -72,7 +72,7 @@ impl Import {
 
     async fn is_known(&self, name: &str) -> bool {
         let Ok(store) = self.store.read() else { return false };
-        store.listing(name).await.is_ok_and(|found| !found.backups.is_empty())
+        store.listing(name).await.is_ok_and(|found| found != Listing::default())
     }
 
     async fn import(&self, store: &BackupStore, name: &str) -> Result<Backup> {

@@ -74,7 +74,8 @@ impl Verify {
         let is_unread = verification.failed.iter().any(|(_, error)| !is_damage(error));
         let exit =
             if is_unread { Exit::Failed } else { Exit::refused_unless(verification.is_whole()) };
-        let Verification { good, failed, flawed, recorded, segments, .. } = &verification;
+        let Verification { good, failed, flawed, orphan_snapshots, recorded, segments, .. } =
+            &verification;
         let mut failed: Vec<_> =
             failed.iter().map(|(backup, error)| (backup.id(), causes(error).join(": "))).collect();
         failed.extend(recorded.unusable.iter().map(|files| ("segments", files.to_string())));
@@ -86,12 +87,20 @@ impl Verify {
         let warnings = warnings.chain(seams.iter().map(|seam| format!("warning: {seam}")));
         let read =
             good.iter().map(ToString::to_string).chain(spans.iter().map(ToString::to_string));
-        let text = lines(read.chain(bad).chain(warnings));
+        let skipped = orphan_snapshots.iter().map(|orphan| format!("note: {orphan}"));
+        let text = lines(read.chain(bad).chain(warnings).chain(skipped));
         let failed: Vec<_> =
             failed.iter().map(|(id, why)| json!({ "id": id, "error": why })).collect();
         Answer::new(
             text,
-            &json!({ "good": good, "failed": failed, "flawed": flawed, "spans": spans, "unproved_seams": seams }),
+            &json!({
+                "good": good,
+                "failed": failed,
+                "flawed": flawed,
+                "orphan_snapshots": orphan_snapshots,
+                "spans": spans,
+                "unproved_seams": seams,
+            }),
             exit,
         )
     }

@@ -1,0 +1,170 @@
+//! A backup store that has lost a manifest, or its whole directory.
+
+use std::fs::{self, File};
+use std::path::PathBuf;
+use std::process::Command;
+use std::time::Duration;
+
+use super::histories::Host;
+use super::hosts::put;
+
+const NO_MANIFEST: &str = "has no manifest";
+const PRUNE: &str = "backup prune main --keep-last 3 --yes";
+const CREATED: &str = "a new, empty backup store";
+
+/// Returns the files of the store with this extension, the oldest first.
+fn stored_files(host: &Host, extension: &str) -> Vec<PathBuf> {
+    let entries = fs::read_dir(host.hosts.path("store/main")).unwrap();
+    let mut files: Vec<_> = entries.map(|entry| entry.unwrap().path()).collect();
+    files.retain(|file| file.extension().is_some_and(|own| own == extension));
+    files.sort();
+    files
+}
+
+/// Takes a backup of 3 keys and a backup of 7 keys, and deletes one manifest. Returns its snapshot's name.
+async fn lose_manifest(index: usize) -> (Host, String) {
+    let mut host = Host::with_keys(3).await;
+    host.take();
+    put(&mut host.etcd, 3..7).await;
+    host.take();
+    host.wipe();
+    for command in ["backup verify main", "backup list main"] {
+        assert!(!host.hosts.run(command, 0).contains(NO_MANIFEST));
+    }
+    fs::remove_file(&stored_files(&host, "json")[index]).unwrap();
+    let snapshot = &stored_files(&host, "db")[index];
+    let name = snapshot.file_name().unwrap().to_str().unwrap().to_owned();
+    (host, name)
+}
+
+fn names_snapshot(printed: &str, snapshot: &str) -> bool {
+    printed.lines().any(|line| line.contains(snapshot) && line.contains(NO_MANIFEST))
+}
+
+/// Imports `source` with the time that `backup list` names for the snapshot, and then deletes the snapshot.
+fn follow_note(host: &Host, snapshot: &str, source: &str) {
+    let listed = host.hosts.command("backup list main").output().unwrap();
+    let listed = String::from_utf8(listed.stderr).unwrap();
+    let note = listed.lines().find(|line| names_snapshot(line, snapshot)).expect(&listed);
+    let time = note.split("with the time ").nth(1).expect(note).split([' ', ',']).next().unwrap();
+    host.hosts.run(&format!("backup import main {source} --time {time}"), 0);
+    let delete = format!("backup delete main --backup {snapshot} --yes");
+    assert!(host.hosts.run(&delete, 1).contains("--even-if-intact"));
+    host.hosts.run(&format!("{delete} --even-if-intact"), 0);
+    assert!(!names_snapshot(&host.hosts.run("backup list main", 0), snapshot));
+}
+
+/// Sets the time of a stored file back by two days.
+fn make_old(host: &Host, name: &str) -> PathBuf {
+    let path = host.hosts.path("store/main").join(name);
+    let file = File::options().write(true).open(&path).unwrap();
+    let written = file.metadata().unwrap().modified().unwrap();
+    file.set_modified(written - Duration::from_hours(48)).unwrap();
+    path
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_snapshot_without_a_manifest_is_named_and_can_be_restored() {
+    let (mut host, snapshot) = lose_manifest(1).await;
+    // A running backup looks the same, so no command may fail.
+    for command in [
+        "backup verify main",
+        "backup list main",
+        "backup export main exported.db",
+        "etcd restore main --member m0 --data-dir m0 --dry-run",
+    ] {
+        assert!(names_snapshot(&host.hosts.run(command, 0), &snapshot), "{command}");
+    }
+    assert!(host.hosts.run("backup verify main -o json", 0).contains(&snapshot));
+
+    follow_note(&host, &snapshot, &format!("store/main/{snapshot}"));
+    assert!(!host.hosts.run("backup export main again.db", 0).contains(NO_MANIFEST));
+    assert!(!host.restore("", 0).contains(NO_MANIFEST));
+    assert_eq!(host.start().await, 7);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_older_snapshot_without_a_manifest_is_named_but_disturbs_no_restore() {
+    let (mut host, snapshot) = lose_manifest(0).await;
+    assert!(names_snapshot(&host.hosts.run("backup verify main", 0), &snapshot));
+    assert!(!host.hosts.run("backup export main exported.db", 0).contains(NO_MANIFEST));
+    assert!(!host.restore("", 0).contains(NO_MANIFEST));
+    assert_eq!(host.start().await, 7);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_store_without_any_manifest_names_its_snapshots() {
+    let (mut host, snapshot) = lose_manifest(1).await;
+    fs::remove_file(&stored_files(&host, "json")[0]).unwrap();
+    assert!(names_snapshot(&host.hosts.run("backup verify main", 1), &snapshot));
+    assert!(names_snapshot(&host.restore("", 3), &snapshot));
+    follow_note(&host, &snapshot, &format!("store/main/{snapshot}"));
+    host.restore("", 0);
+    assert_eq!(host.start().await, 7);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_encrypted_snapshot_is_saved_as_an_encrypted_backup() {
+    let mut host = Host::with_keys(3).await;
+    let run = |program: &str, line: &str| {
+        let mut command = Command::new(hcp_testkit::find_asset(program, |_| Ok(())).unwrap());
+        assert!(
+            command.current_dir(&host.hosts.dir).args(line.split(' ')).status().unwrap().success()
+        );
+    };
+    run("age-keygen", "-o key.txt");
+    run("age-keygen", "-y -o recipients.txt key.txt");
+    host.hosts.run("backup take main ETCD --recipients-file recipients.txt --compression", 0);
+    fs::remove_file(&stored_files(&host, "json")[0]).unwrap();
+    let path = &stored_files(&host, "age")[0];
+    assert!(host.hosts.run("backup list main", 0).contains("decrypt the file with `age`"));
+
+    run("age", &format!("-d -i key.txt -o decrypted {}", path.display()));
+    let snapshot = path.file_name().unwrap().to_str().unwrap();
+    follow_note(&host, snapshot, "decrypted --recipients-file recipients.txt");
+    assert!(stored_files(&host, "db").is_empty());
+    host.wipe();
+    host.restore("--identity-file key.txt", 0);
+    assert_eq!(host.start().await, 3);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn pruning_keeps_a_snapshot_that_may_have_the_last_good_data() {
+    let (mut host, snapshot) = lose_manifest(1).await;
+    let path = make_old(&host, &snapshot);
+    assert_eq!(host.start().await, 0);
+    assert!(host.take().contains("etcd has lost data"));
+    host.hosts.run(PRUNE, 0);
+    assert!(path.exists());
+    host.wipe();
+    assert!(names_snapshot(
+        &host.hosts.run("etcd restore main --member m0 --data-dir m0 --at last-good --dry-run", 0),
+        &snapshot
+    ));
+
+    host.hosts.run("backup accept main --yes", 0);
+    assert!(names_snapshot(&host.hosts.run(PRUNE, 0), &snapshot));
+    assert!(!path.exists());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn pruning_names_and_deletes_a_snapshot_that_a_later_backup_replaces() {
+    let (host, snapshot) = lose_manifest(0).await;
+    let path = make_old(&host, &snapshot);
+    let plan = host.hosts.run(&PRUNE.replace("--yes", "--dry-run"), 0);
+    assert!(names_snapshot(&plan, &snapshot) && path.exists());
+    assert!(host.hosts.run(PRUNE, 0).contains("deleted a snapshot without a manifest"));
+    assert!(!path.exists());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_backup_says_that_it_begins_a_new_store() {
+    let host = Host::with_keys(3).await;
+    assert!(host.take().contains(CREATED));
+    assert!(!host.take().contains(CREATED));
+    fs::rename(host.hosts.path("store"), host.hosts.path("unmounted")).unwrap();
+    assert!(host.take().contains(CREATED));
+    // An unmounted volume leaves its mount point behind.
+    fs::remove_dir_all(host.hosts.path("store/main")).unwrap();
+    assert!(host.take().contains(CREATED));
+}
