@@ -96,7 +96,7 @@ async fn an_older_snapshot_without_a_manifest_is_named_but_disturbs_no_restore()
 async fn a_store_without_any_manifest_names_its_snapshots() {
     let (mut host, snapshot) = lose_manifest(1).await;
     fs::remove_file(&stored_files(&host, "json")[0]).unwrap();
-    assert!(names_snapshot(&host.hosts.run("backup verify main", 1), &snapshot));
+    assert!(names_snapshot(&host.hosts.run("backup verify main", 3), &snapshot));
     assert!(names_snapshot(&host.restore("", 3), &snapshot));
     follow_note(&host, &snapshot, &format!("store/main/{snapshot}"));
     host.restore("", 0);

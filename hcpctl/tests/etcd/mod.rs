@@ -81,7 +81,7 @@ async fn any_etcd_is_diagnosed_backed_up_and_freed_of_nospace() {
     let by_id = format!("etcd/{}", status["diagnosis"]["cluster_id"].as_str().unwrap());
     for (given, name) in [("main", "main"), ("", by_id.as_str())] {
         let taken = run(&format!("backup take {given} {etcd}"), 0);
-        // The first backup also says that it begins a new store.
+        // The first backup prints an extra note about the new store.
         let row = taken.split("note: the directory").next().unwrap();
         assert_eq!(run(&format!("backup list {name}"), 0), row);
         assert!(run(&format!("backup get {name} configmaps"), 0).contains("settings"));

@@ -291,7 +291,7 @@ fn is_about(entry: &Flawed, orphan: &OrphanSnapshot) -> bool {
     entry.manifest.strip_suffix(".json").is_some_and(|stem| orphan.path.starts_with(stem))
 }
 
-/// An older snapshot without a manifest is no flaw, because `prune` deletes the manifest first.
+/// Reports only the newest snapshot: `prune` deletes a manifest first, so older snapshots can lack their manifests.
 fn lost_manifest(cluster: &str, files: &[ObjectMeta], now: Timestamp) -> Option<Flawed> {
     let is_old_snapshot = |file: &&ObjectMeta| {
         is_snapshot(&file.location) && after(written_at(file), READING_BACK) < now

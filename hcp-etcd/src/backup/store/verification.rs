@@ -43,12 +43,14 @@ impl BackupStore {
     /// and no etcd.
     ///
     /// # Errors
-    /// [`BackupError::Config`] if the store has nothing under this name, because an empty result
+    /// [`BackupError::Config`] if the store has no manifest under this name, because an empty result
     /// would look like success. [`BackupError::Store`] if the store cannot list its files.
     pub async fn verify_all(&self, cluster: &str) -> Result<Verification, BackupError> {
         let Listing { backups, flawed, orphan_snapshots, .. } = self.listing(cluster).await?;
-        if backups.is_empty() && flawed.is_empty() && orphan_snapshots.is_empty() {
-            let problem = format!("the store has no backup of {cluster}, so nothing was verified");
+        if backups.is_empty() && flawed.is_empty() {
+            let orphan = orphan_snapshots.first().map(|it| format!("; {it}")).unwrap_or_default();
+            let problem =
+                format!("the store has no backup of {cluster}, so nothing was verified{orphan}");
             return Err(BackupError::Config(problem));
         }
         let mut verification = self.verify_each(&backups).await;
