@@ -11,7 +11,7 @@
 //! | Which backup does a hosted cluster get by default? | `backup_history` |
 //! | Has this member or import newer data? | `survivor` |
 //! | Are the data back that only a monitor has missed? | `rollback` |
-//! | What may be deleted? | `retention`, `expiry` |
+//! | What may be deleted? | `retention`, `expiry`, `orphans` |
 
 #[cfg(feature = "kube")]
 pub(super) mod backup_history;
@@ -23,6 +23,7 @@ mod expiry;
 mod false_losses;
 mod keyspace;
 mod links;
+pub(super) mod orphans;
 pub(super) mod overview;
 pub(super) mod past;
 pub(super) mod placement;

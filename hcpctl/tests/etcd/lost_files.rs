@@ -5,11 +5,15 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
+use hcp::etcd::backup::BackupStore;
+
 use super::histories::Host;
 use super::hosts::put;
 
 const NO_MANIFEST: &str = "has no manifest";
-const PRUNE: &str = "backup prune main --keep-last 3 --yes";
+/// Has no rules for periods, so a full hour between two backups changes no result.
+const PRUNE: &str = "backup prune main --keep-last 3 --keep-hourly 0 --keep-daily 0 \
+    --keep-weekly 0 --keep-monthly 0 --yes";
 const CREATED: &str = "a new, empty backup store";
 
 /// Returns the files of the store with this extension, the oldest first.
@@ -155,6 +159,34 @@ async fn pruning_names_and_deletes_a_snapshot_that_a_later_backup_replaces() {
     assert!(names_snapshot(&plan, &snapshot) && path.exists());
     assert!(host.hosts.run(PRUNE, 0).contains("deleted a snapshot without a manifest"));
     assert!(!path.exists());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_retention_keeps_the_history_of_a_store_that_has_lost_all_manifests() {
+    let (mut host, snapshot) = lose_manifest(1).await;
+    fs::remove_file(&stored_files(&host, "json")[0]).unwrap();
+    let folder = host.hosts.path("store/main");
+    let names = ["20251101T100000", "20251201T100000", "20251202T100000", "20251202T110000"]
+        .map(|time| format!("{time}.000Z-00000000000000ab.db"));
+    let paths = names.each_ref().map(|name| {
+        fs::copy(folder.join(&snapshot), folder.join(name)).unwrap();
+        make_old(&host, name)
+    });
+    // Without a manifest to compare with, nothing marks the backup of the empty etcd.
+    assert_eq!(host.start().await, 0);
+    host.take();
+
+    host.hosts.run("backup prune main --yes", 0);
+    assert_eq!(paths.each_ref().map(|path| path.exists()), [true; 4]);
+    host.hosts.run(&PRUNE.replace("monthly 0", "monthly 9"), 0);
+    assert_eq!(paths.each_ref().map(|path| path.exists()), [true, false, false, true]);
+
+    host.wipe();
+    follow_note(&host, &names[3], &format!("store/main/{}", names[3]));
+    let listed = BackupStore::directory(host.hosts.path("store")).unwrap().list("main").await;
+    let imported = listed.unwrap().into_iter().find(|backup| backup.imported.is_some()).unwrap();
+    host.restore(&format!("--backup {}", imported.id()), 0);
+    assert_eq!(host.start().await, 7);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -75,8 +75,7 @@ impl Retention {
             .collect();
         newest_first.sort_by_key(|backup| Reverse(backup.time));
         let (mut spared, mut attached) = (BTreeSet::new(), BTreeSet::new());
-        let mut periods = [self.hourly, self.daily, self.weekly, self.monthly]
-            .map(|wanted| (wanted, BTreeSet::new()));
+        let mut periods = KeptPeriods::of(self);
         // The history of Kubernetes is unknown for some minutes.
         let mut born = None;
         let ends = branch_ends(&newest_first);
@@ -101,9 +100,7 @@ impl Retention {
             born = backup.born.or(born);
             kept |= spared.insert((backup.cluster_id, born, backup.unsaved_keys.is_empty()));
             kept |= backup.has_attachment() && attached.insert((backup.cluster_id, born));
-            for ((wanted, seen), period) in periods.iter_mut().zip(periods_of(backup)) {
-                kept |= seen.len() < *wanted && seen.insert(period);
-            }
+            kept |= periods.keep(backup.time);
             kept
         };
         let kept: Vec<_> = newest_first.iter().enumerate().map(is_kept).collect();
@@ -140,9 +137,29 @@ pub(super) fn branch_ends(newest_first: &[&Backup]) -> BTreeMap<usize, Cause> {
     ends
 }
 
-/// Returns numbers for the hour, day, week and month of a backup.
-fn periods_of(backup: &Backup) -> [i64; 4] {
-    let (second, date) = (backup.time.as_second(), TimeZone::UTC.to_datetime(backup.time));
+/// The rules for hours, days, weeks and months: the wanted number of periods, and the periods that have a backup.
+pub(super) struct KeptPeriods([(usize, BTreeSet<i64>); 4]);
+
+impl KeptPeriods {
+    pub(super) fn of(retention: &Retention) -> Self {
+        let wanted = [retention.hourly, retention.daily, retention.weekly, retention.monthly];
+        Self(wanted.map(|wanted| (wanted, BTreeSet::new())))
+    }
+
+    /// Returns `true` if a rule keeps a backup of this time. Call this with the newest time first.
+    pub(super) fn keep(&mut self, time: Timestamp) -> bool {
+        let mut is_kept = false;
+        for ((wanted, seen), period) in self.0.iter_mut().zip(periods_of(time)) {
+            is_kept |= seen.len() < *wanted && seen.insert(period);
+        }
+        is_kept
+    }
+}
+
+/// Returns numbers for the hour, day, week and month of a time.
+fn periods_of(time: Timestamp) -> [i64; 4] {
+    let second = time.as_second();
+    let date = TimeZone::UTC.to_datetime(time);
     let day = second.div_euclid(DAY);
     // The first day of Unix time was a Thursday.
     let week = (day + 3).div_euclid(7);

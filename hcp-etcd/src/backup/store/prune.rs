@@ -7,6 +7,7 @@ use object_store::path::Path;
 use tracing::warn;
 
 use crate::backup::formats::manifest::{is_snapshot, stem, stem_of};
+use crate::backup::history::orphans::needed_orphans;
 use crate::backup::{Backup, BackupError, Flaw, Listing, RestoreRefusal, Retention};
 use crate::clock::{Clock, SystemClock};
 use crate::time::after;
@@ -30,8 +31,9 @@ impl BackupStore {
     /// The backups that `latest`, `last-good` or a recording build on stay as well.
     ///
     /// Also deletes files that killed processes have left behind, if those files are a day older
-    /// than the newest file. While a data loss or a mass deletion is not resolved, a snapshot without
-    /// a manifest stays if it is newer than the last good backup.
+    /// than the newest file. A snapshot without a manifest stays longer, unless it is newer than the
+    /// newest backup: it stays while a rule for hours, days, weeks or months would keep its backup, and
+    /// while it may have the last good data from before an unresolved data loss or mass deletion.
     ///
     /// # Errors
     /// [`BackupError::Damaged`] if the newest backup is damaged. Then nothing was deleted. If the
@@ -75,7 +77,7 @@ impl BackupStore {
         // manifest.
         let now = found.files.iter().map(written_at).max().unwrap_or_default();
 
-        self.delete_abandoned(cluster, &found, now.min(SystemClock.now())).await?;
+        self.delete_abandoned(cluster, &found, retention, now.min(SystemClock.now())).await?;
         Ok(expired)
     }
 
@@ -89,7 +91,7 @@ impl BackupStore {
     ) -> Result<Vec<Backup>, BackupError> {
         let found = self.find(cluster).await?;
         // A full store gets no new files, so they do not tell its time.
-        self.delete_abandoned(cluster, &found, SystemClock.now()).await?;
+        self.delete_abandoned(cluster, &found, retention, SystemClock.now()).await?;
         let is_ours = |backup: &Backup| backup.openshift_id.as_deref() == openshift_id;
         let expired = self.expired_among(cluster, &found, is_ours, retention, None).await?;
         self.delete_all(&expired, on_deletion).await.map(|()| expired)
@@ -163,8 +165,7 @@ impl BackupStore {
     /// the damaged backup's snapshot may be intact.**
     ///
     /// # Errors
-    /// [`BackupError::Store`] if the store fails. [`prune`](Self::prune) later deletes the files
-    /// that stay.
+    /// [`BackupError::Store`] if the store fails. Call this function again to continue.
     pub async fn delete_files_of(&self, cluster: &str, name: &str) -> Result<(), BackupError> {
         for file in self.files_of(cluster, name).await? {
             self.delete_object(&Path::parse(file).unwrap_or_default()).await?;
@@ -225,10 +226,13 @@ impl BackupStore {
         &self,
         cluster: &str,
         found: &Found,
+        retention: &Retention,
         now: Timestamp,
     ) -> Result<(), BackupError> {
         let spoilt = found.spoilt();
-        let maybe_last_good = maybe_last_good(found);
+        let orphans = orphan_snapshots(&found.files);
+        let needed = needed_orphans(&orphans, &found.backups, retention);
+        let needed: BTreeSet<String> = needed.iter().map(|orphan| stem(orphan.time)).collect();
         let files_of =
             |backup: &Backup| [backup.path(), backup.attachment_path(), backup.signature_path()];
         let owned: BTreeSet<_> = found.backups.iter().flat_map(files_of).collect();
@@ -237,7 +241,7 @@ impl BackupStore {
             // A person may still want the snapshot of a damaged manifest.
             let is_needed = file.location.extension() == Some("json")
                 || spoilt.contains(stem)
-                || maybe_last_good.contains(stem)
+                || needed.contains(stem)
                 || owned.contains(&file.location);
             if !is_needed && after(written_at(file), LEFT_OVER) < now {
                 self.delete_object(&file.location).await?;
@@ -301,19 +305,4 @@ impl BackupStore {
         }
         Ok(replaced)
     }
-}
-
-/// Returns the stems of the snapshots without a manifest that may have the last good data: after each of them, the
-/// store has only backups from after a data loss or a mass deletion.
-fn maybe_last_good(found: &Found) -> BTreeSet<String> {
-    let is_taken = |it: &&Backup| it.imported.is_none() && it.folded.is_none() && !it.is_of_copy();
-    let mut taken = found.backups.iter().filter(is_taken).peekable();
-    let Some(&newest) = taken.peek() else { return BTreeSet::new() };
-    let last_good = taken.find(|it| it.open_loss().is_none() && it.open_deletion().is_none());
-    let mut orphans = orphan_snapshots(&found.files);
-    orphans.retain(|orphan| {
-        !orphan.may_be_newer_than(newest)
-            && last_good.is_none_or(|good| orphan.may_be_newer_than(good))
-    });
-    orphans.iter().map(|orphan| stem(orphan.time)).collect()
 }

@@ -226,7 +226,8 @@ async fn a_killed_backup_is_no_backup_and_is_cleaned_up() {
     let mut backups = store.list(PROD).await.unwrap();
     assert!(left.len() > 2 * backups.len(), "something must be left: {left:?}");
 
-    let mut keep_all = Retention::default();
+    // A rule for hours would keep a snapshot if a new hour begins during the test.
+    let mut keep_all = keep_least();
     keep_all.last = usize::MAX;
     store.prune(PROD, &keep_all).await.unwrap();
     assert_eq!(files(&server.bucket()), left, "it may belong to a backup that is under way");
