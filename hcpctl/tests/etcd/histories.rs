@@ -68,7 +68,7 @@ impl Host {
         self.etcd.delete("key/", Some(DeleteOptions::new().with_prefix())).await.unwrap();
     }
 
-    async fn protect(&mut self) -> Protect {
+    pub(super) async fn protect(&mut self) -> Protect {
         let command = self.hosts.command("etcd protect main ETCD --no-drills --period 200ms");
         let protect = Protect::start(&mut self.hosts, command);
         protect.caught_up().await;

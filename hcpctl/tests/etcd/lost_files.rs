@@ -1,14 +1,17 @@
 //! A backup store that has lost a manifest, or its whole directory.
 
 use std::fs::{self, File};
+use std::os::unix::fs::symlink;
 use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
 use hcp::etcd::backup::BackupStore;
+use hcp::etcd::snapshot::inspect;
+use hcp_testkit::eventually;
 
 use super::histories::Host;
-use super::hosts::put;
+use super::hosts::{PATIENCE, put};
 
 const NO_MANIFEST: &str = "has no manifest";
 /// Has no rules for periods, so a full hour between two backups changes no result.
@@ -65,6 +68,24 @@ fn make_old(host: &Host, name: &str) -> PathBuf {
     let written = file.metadata().unwrap().modified().unwrap();
     file.set_modified(written - Duration::from_hours(48)).unwrap();
     path
+}
+
+/// Replaces the cluster's folder in the store with another directory in one step, as a mount does.
+fn mount(host: &Host, directory: &str) {
+    fs::create_dir_all(host.hosts.path(directory)).unwrap();
+    symlink(host.hosts.path(directory), host.hosts.path("link")).unwrap();
+    fs::rename(host.hosts.path("link"), host.hosts.path("store/main")).unwrap();
+}
+
+/// Waits until the newest data in the store have this number of keys.
+async fn store_gets(host: &Host, keys: u64) {
+    let file = host.hosts.path("latest.db");
+    let has_keys = async || {
+        let _ = fs::remove_file(&file);
+        host.hosts.command("backup export main latest.db --at latest").output().unwrap();
+        (inspect(&file).ok()?.keys == keys).then_some(())
+    };
+    eventually("the keys in the store", PATIENCE, has_keys).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -199,4 +220,22 @@ async fn a_backup_says_that_it_begins_a_new_store() {
     // An unmounted volume leaves its mount point behind.
     fs::remove_dir_all(host.hosts.path("store/main")).unwrap();
     assert!(host.take().contains(CREATED));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_protector_warns_of_an_unmounted_store_and_continues_when_it_is_back() {
+    let mut host = Host::with_keys(3).await;
+    fs::create_dir(host.hosts.path("store")).unwrap();
+    mount(&host, "volume");
+    let protect = host.protect().await;
+
+    mount(&host, "mount-point");
+    put(&mut host.etcd, 3..5).await;
+    let is_warned = async || protect.log().contains("volume is still mounted").then_some(());
+    assert!(eventually("the hint", PATIENCE, is_warned).await.is_ok(), "{}", protect.log());
+    store_gets(&host, 5).await;
+
+    mount(&host, "volume");
+    put(&mut host.etcd, 5..7).await;
+    store_gets(&host, 7).await;
 }

@@ -31,7 +31,9 @@ impl Recorder {
                 let object = cursor.chain.directory(&self.cluster).to_string();
                 let problem = "lacks a file of recorded changes or a backup that was stored \
                     earlier, so some points in time may no longer be restorable; the continuous \
-                    backup tries to resume by itself"
+                    backup tries to resume by itself; if the backup store is a directory, check \
+                    that its volume is still mounted, because new backups would otherwise go to \
+                    the disk below the mount point"
                     .to_owned();
                 return Err(BackupError::Damaged { object, problem }.into());
             }
