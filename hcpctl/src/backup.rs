@@ -36,7 +36,7 @@ use crate::objects::{Diff, Get, History};
 use crate::output::{Output, lines, note};
 use crate::progress::{Bar, during};
 use crate::selection::{Answer, Selection};
-use crate::store::{Store, compare_settings, find_or_fold, list_command, with_programs};
+use crate::store::{Store, find_or_fold, list_command, with_programs};
 
 #[derive(clap::Subcommand)]
 pub(crate) enum Command {
@@ -156,7 +156,6 @@ impl Command {
                 note(format!("management cluster: {management}"));
                 let take = async |cluster: &Id| {
                     let name = cluster.to_string();
-                    compare_settings(&store, &name).await;
                     let _bar = Bar::new(format!("backing up {cluster}"));
                     let backup = if whole {
                         back_up_cluster(&management.client, &name, &store).await?
@@ -221,9 +220,6 @@ impl Save {
     async fn run(self, kube: &Kube, output: Output) -> Result<()> {
         let (cluster, store) = (self.cluster.id(kube)?.to_string(), self.store.open()?);
         let management = kube.connect().await?;
-        if self.member.is_some() {
-            compare_settings(&store, &cluster).await;
-        }
         // The comparison starts pods, so the question comes before it.
         let then = self
             .member
@@ -360,7 +356,6 @@ async fn take_any(client: &Client, name: &str, store: &BackupStore) -> Result<An
             member.name
         ));
     }
-    compare_settings(store, name).await;
     let backup = during("backing up", store.take(name, client)).await?;
     warn_of_loss(&backup);
     Answer::new(rows(from_ref(&backup)), &backup, Exit::Done)

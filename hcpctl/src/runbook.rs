@@ -29,7 +29,7 @@ use crate::hints::{resume_hint, with_hints};
 use crate::output::{Output, lines, note};
 use crate::progress::{Bar, fitted, heartbeat, reporting};
 use crate::signal;
-use crate::store::{Store, compare_settings};
+use crate::store::Store;
 use crate::time::duration;
 
 /// The time for giving the Lease back after a signal.
@@ -172,10 +172,6 @@ impl Restore {
         let cluster = self.cluster.id(kube)?.to_string();
         let store = self.shared.store.open()?;
         let management = kube.connect().await?;
-        // Only an undo takes a backup.
-        if self.shared.undo {
-            compare_settings(&store, &cluster).await;
-        }
         let mut choices = RestoreChoices::default().with_anew(self.anew);
         choices.backup.clone_from(&self.backup);
         choices.at = self.at;
@@ -196,7 +192,6 @@ impl Move {
         let cluster = self.cluster.id(kube)?.to_string();
         let store = self.shared.store.open()?;
         let sides = self.destination.connect(kube).await?;
-        compare_settings(&store, &cluster).await;
         let mut choices = MoveChoices::default()
             .with_give_up_source(self.give_up_source)
             .with_give_up_destination(self.give_up_destination)

@@ -23,7 +23,7 @@ use crate::exit::{Exit, Strictness};
 use crate::hints::with_hints;
 use crate::output::{Output, lines, note};
 use crate::progress::{Bar, fitted};
-use crate::store::{Store, compare_settings};
+use crate::store::Store;
 
 pub(crate) const CONTINUE: &str = "any control plane or node pool rollout that has already \
     started keeps running in the cluster, but hcpctl starts no further upgrade steps; to resume, \
@@ -173,13 +173,6 @@ impl Run {
             });
         }
         let plan = upgrader.plan().await?;
-        let backs_up = pools.is_none() && (self.whole || self.store.is_given());
-        // A store that does not exist yet has nothing to compare with.
-        if let Some(Ok(store)) = backs_up.then(|| self.store.open()) {
-            for name in &names {
-                compare_settings(&store, name).await;
-            }
-        }
         let backups = match pools {
             Some(_) => {
                 "none are taken, because only node pools are upgraded, not the control \

@@ -20,7 +20,7 @@ use crate::output::{Output, note};
 use crate::progress::during;
 use crate::service::log::log;
 use crate::service::{self, Service};
-use crate::store::{Store, compare_settings};
+use crate::store::Store;
 use crate::time::duration;
 
 #[derive(clap::Args)]
@@ -75,7 +75,6 @@ impl Record {
             (cluster.to_string(), self.place.route.etcd(&management, &cluster).await?.client()?)
         };
         let store = self.store.create()?;
-        compare_settings(&store, &name).await;
         let mut registry = service::registry();
         let metrics = EtcdMetrics::register(registry.sub_registry_with_prefix("hcp_etcd"));
         let recorder = Recorder::new(store, &name, client.clone())

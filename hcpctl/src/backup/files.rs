@@ -16,7 +16,7 @@ use crate::cluster::Kube;
 use crate::exit::Exit;
 use crate::output::{Output, note, print};
 use crate::progress::during;
-use crate::store::{Store, compare_settings};
+use crate::store::Store;
 
 /// The name for standard input or output.
 const STANDARD: &str = "-";
@@ -64,7 +64,6 @@ impl Import {
             kube.id(&self.cluster)?;
         }
         let store = self.store.create()?;
-        compare_settings(&store, &name).await;
         let backup = during("importing", Box::pin(self.import(&store, &name))).await?;
         output.either(rows(from_ref(&backup)), &backup)?;
         Ok(Exit::Done)

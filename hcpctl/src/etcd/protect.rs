@@ -17,7 +17,7 @@ use crate::output::Output;
 use crate::retention::Keep;
 use crate::service::log::log;
 use crate::service::{self, Service};
-use crate::store::{Store, compare_settings, with_programs};
+use crate::store::{Store, with_programs};
 use crate::time::duration;
 
 /// The shortest time between two lines about a recording that stays behind.
@@ -88,20 +88,16 @@ impl Protect {
     }
 
     async fn protector(&self, kube: &Kube) -> Result<Protector> {
-        let open = async || {
-            let store = with_programs(self.store.create()?, self.programs.as_deref());
-            compare_settings(&store, &self.name).await;
-            anyhow::Ok(store)
-        };
+        let open = || anyhow::Ok(with_programs(self.store.create()?, self.programs.as_deref()));
         if let Some((_, etcd, _)) = self.place.stateful_set(kube).await? {
-            return Ok(Protector::of_stateful_set(open().await?, &self.name, etcd));
+            return Ok(Protector::of_stateful_set(open()?, &self.name, etcd));
         }
         let missing = || {
             Exit::Usage.because("name the etcd with --endpoints, --statefulset or ETCDCTL_ENDPOINTS; `hcpctl serve` protects hosted clusters")
         };
         let (endpoints, options) =
             self.endpoints.settings(&self.place.credentials).await?.ok_or_else(missing)?;
-        Ok(Protector::new(open().await?, &self.name, endpoints, options))
+        Ok(Protector::new(open()?, &self.name, endpoints, options))
     }
 }
 
