@@ -396,19 +396,6 @@ pub mod first_screen {
     }
 }
 
-/// rustdoc lists no `Send` and `Sync` for a hidden type, so the stage `api` reads these lines.
-pub fn hidden_types_stay_send_and_sync() {
-    fn is_send_and_sync<T: Send + Sync>() {}
-    is_send_and_sync::<hcp_etcd::Write>();
-    is_send_and_sync::<hcp_etcd::backup::FoldRecipe>();
-    is_send_and_sync::<hcp_etcd::backup::Tail>();
-    is_send_and_sync::<hcp::runbooks::Bundle>();
-    is_send_and_sync::<hcp::runbooks::MoveCluster>();
-    is_send_and_sync::<hcp::runbooks::MovePlan>();
-    is_send_and_sync::<hcp::runbooks::RecoverCluster>();
-    is_send_and_sync::<hcp::runbooks::RestoreInPlace>();
-}
-
 pub async fn drain_one_node(client: Client) -> Result {
     use hcp::nodepool::kube::NodeDrain;
     use std::time::Duration;

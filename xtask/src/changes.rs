@@ -62,6 +62,11 @@ impl Changes {
         !self.packages.is_empty()
     }
 
+    /// Returns `true` if this file has changed.
+    pub(crate) fn has_file(&self, file: &str) -> bool {
+        self.files.iter().any(|changed| changed == file)
+    }
+
     /// Returns `true` if the result of a test program can have changed. `sources` are the files
     /// that the compiler has read for it, which may belong to another package.
     pub(crate) fn affect(&self, program: &str, sources: &str) -> bool {

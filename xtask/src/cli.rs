@@ -42,7 +42,7 @@ pub(crate) enum Command {
     },
     /// Fuzz with libFuzzer (needs nightly Rust).
     Fuzz(Wish),
-    /// Freeze the items, flags, ids, routes and metrics of a release, and begin the next version.
+    /// Freeze the flags, ids, routes and metrics of a release, and begin the next version.
     Release {
         /// The released commit. The sources of the crates must not differ from it.
         #[arg(default_value = "HEAD")]

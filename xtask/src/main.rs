@@ -6,7 +6,6 @@
 
 #![expect(clippy::print_stdout, reason = "a command-line tool talks to a person")]
 
-mod api;
 mod assets;
 mod bench;
 mod book;
@@ -34,6 +33,7 @@ mod prometheus;
 mod protoc;
 mod pure_core;
 mod release;
+mod released;
 mod results;
 mod rotation;
 mod run;
@@ -43,6 +43,7 @@ mod suite;
 mod summary;
 mod test;
 mod test_programs;
+mod upgrade_steps;
 mod usage;
 mod version;
 

@@ -1,15 +1,15 @@
 //! `cargo xtask release`: freezes what a commit promises, and begins the next version.
 
-use std::collections::BTreeSet;
 use std::fs;
 
 use cargo_metadata::semver::Version;
 
+use crate::compile;
 use crate::error::{Error, Result};
 use crate::metadata::CRATES;
+use crate::released;
 use crate::run::{Run, root};
 use crate::setup::Tools;
-use crate::{api, compile};
 
 const COMPATIBILITY: &str = "docs/COMPATIBILITY.md";
 const OPEN: &str = "not released yet";
@@ -46,8 +46,8 @@ pub(crate) fn run(commit: &str) -> Result<()> {
 
     let mut files = Vec::new();
     for (present, frozen) in write_lists()? {
-        let text = merged(&read(&frozen)?, &read(&present)?);
-        files.push((frozen, text));
+        // The tests have passed, so the changelog names each line that goes.
+        files.push((frozen, read(&present)?));
     }
     for file in [COMPATIBILITY, "CHANGELOG.md", "Cargo.toml"] {
         files.push((file.to_owned(), release.rewrite(&read(file)?)));
@@ -64,6 +64,20 @@ pub(crate) fn run(commit: &str) -> Result<()> {
     println!("{commit} is frozen as {version}; the next version is {next}");
     println!("next: read `git diff`, commit it, and run `git tag v{version} {commit}`");
     Ok(())
+}
+
+/// Returns the commit of the last release, from the table of releases.
+pub(crate) fn last_commit() -> Result<String> {
+    last_commit_in(&read(COMPATIBILITY)?).map(str::to_owned).ok_or_else(|| {
+        let remedy = format!("put `| VERSION | COMMIT |` before `| VERSION | {OPEN} |`");
+        Error::new(COMPATIBILITY, "names no release", remedy)
+    })
+}
+
+fn last_commit_in(page: &str) -> Option<&str> {
+    let (rows, _) = page.split_once(&format!(" | {OPEN} |"))?;
+    let commit = rows.lines().nth_back(1)?.strip_suffix(" |")?.rsplit(' ').next()?;
+    commit.chars().all(|digit| digit.is_ascii_hexdigit()).then_some(commit)
 }
 
 /// Refuses if the lists would describe other code than that of the commit.
@@ -95,15 +109,13 @@ fn write_lists() -> Result<Vec<(String, String)>> {
         .args(WRITERS.iter().map(|writer| writer.filter))
         .with_assets(&assets)
         .show("fix the tests that are named above")?;
-    api::compare()?;
-    let items =
-        CRATES.map(|name| (format!("target/api/{name}.txt"), format!("xtask/api/{name}.txt")));
-    let others = WRITERS.iter().flat_map(|Writer { package, lists, .. }| {
+    released::check()?;
+    let lists = WRITERS.iter().flat_map(|Writer { package, lists, .. }| {
         lists.iter().map(move |list| {
             (format!("{PRESENT}/{package}/{list}"), format!("{package}/tests/data/released/{list}"))
         })
     });
-    Ok(items.into_iter().chain(others).collect())
+    Ok(lists.collect())
 }
 
 impl Release {
@@ -140,11 +152,6 @@ impl Release {
     }
 }
 
-fn merged(frozen: &str, present: &str) -> String {
-    let lines: BTreeSet<_> = frozen.lines().chain(present.lines()).collect();
-    lines.into_iter().flat_map(|line| [line, "\n"]).collect()
-}
-
 fn git(arguments: &[&str]) -> Result<String> {
     let git = Run::new("git").args(arguments);
     let line = format!("`{}`", git.line());
@@ -152,7 +159,8 @@ fn git(arguments: &[&str]) -> Result<String> {
     Ok(output?.trim().to_owned())
 }
 
-fn read(file: &str) -> Result<String> {
+/// Reads a file of the repository.
+pub(crate) fn read(file: &str) -> Result<String> {
     fs::read_to_string(root().join(file)).map_err(|error| {
         Error::new(file, error.to_string(), "restore it, or see why its test was not run")
     })
@@ -175,16 +183,12 @@ mod tests {
             hcp = { path = \"hcp\", version = \"=0.1.10\" }\nother = { version = \"0.1.9\" }\n"
         );
         assert!(Release::new("abc".to_owned(), &after).is_err(), "a commit is released once");
+        assert_eq!([last_commit_in(before), last_commit_in(&after)], [None, Some("abc")]);
     }
 
     #[test]
     fn the_open_version_is_that_of_the_workspace() {
         let release = Release::new("abc".to_owned(), &read(COMPATIBILITY).unwrap()).unwrap();
         assert_eq!(release.version.to_string(), env!("CARGO_PKG_VERSION"));
-    }
-
-    #[test]
-    fn a_frozen_line_is_never_lost() {
-        assert_eq!(merged("b\nold\n", "a\nb\n"), "a\nb\nold\n");
     }
 }

@@ -17,7 +17,7 @@ use crate::suite::{CLUSTER_API, ETCD_3_5_12, ETCD_3_6, ETCD_3_7, KUBELET, Suite}
 use crate::summary::{Notes, Verdict};
 use crate::test_programs::Programs;
 use crate::{
-    api, book, compile, conda, consumer, examples, golang, nodes, oracle, package, pure_core,
+    book, compile, conda, consumer, examples, golang, nodes, oracle, package, pure_core, released,
 };
 
 /// A stage.
@@ -85,8 +85,8 @@ pub(crate) const STAGES: &[Stage] = &[
         what: "lints with all features, warnings denied", run: |context| with_protoc(context, || compile::lint(context.scope.extent)) },
     Stage { name: "doctest", from: Extent::Rest, track: Track::Background,
         what: "the examples in the documentation", run: doctest },
-    Stage { name: "api", from: Extent::Rest, track: Track::Background,
-        what: "every public item and feature of the release is still there; no warnings of rustdoc", run: |context| with_protoc(context, api::compare) },
+    Stage { name: "released", from: Extent::Rest, track: Track::Background,
+        what: "the last release's examples, Rust blocks and names still work; no warnings of rustdoc", run: |context| with_protoc(context, released::check) },
     Stage { name: "consumer", from: Extent::Rest, track: Track::Background,
         what: "the manual's dependency lines and examples compile outside the workspace", run: |context| with_protoc(context, consumer::manual) },
     Stage { name: "vet", from: Extent::Rest, track: Track::Background,
@@ -245,7 +245,8 @@ impl Context {
     pub(crate) fn needs(&self, stage: &Stage) -> bool {
         self.scope.changes.as_ref().is_none_or(|changes| match stage.name {
             "faults" => changes.affect(FAULTS, ""),
-            "nodes" | "examples" | "doctest" | "api" => changes.has_code(),
+            "nodes" | "examples" | "doctest" => changes.has_code(),
+            "released" => changes.has_code() || changes.has_file("CHANGELOG.md"),
             _ => true,
         })
     }

@@ -1,0 +1,1 @@
+//! This library is empty. With it, cargo names the dependencies of the examples to `xtask/rustdoc-check`.
