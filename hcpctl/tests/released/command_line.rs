@@ -1,4 +1,4 @@
-//! Commands, arguments, flags, their values, and variables. A deprecated one stays in the help.
+//! Commands, arguments, flags, their values, and variables.
 
 use std::process::Command;
 

@@ -14,7 +14,7 @@ fn every_released_key_keeps_its_meaning() {
     assert_eq!(config.directory, Some("/var/lib/hcp".into()));
 
     let etcd = &config.etcd;
-    assert_eq!([etcd.watch, etcd.full_probes, etcd.keep_volumes], [false, true, true]);
+    assert_eq!((etcd.watch, etcd.full_probes, etcd.keep_volumes), (false, true, Some(true)));
     assert_eq!(etcd.interval.as_secs(), 45);
     assert_eq!(etcd.access, Access::PortForward);
     assert_eq!(etcd.parallel_replacements, 4);
@@ -87,4 +87,18 @@ fn the_keys_of_0_1_2_keep_their_meaning() {
     assert_eq!(config.repairs[0].advance_within, Some(Duration::from_secs(540)));
     assert_eq!(config.backups[0].whole_after_changes, Some(Duration::from_secs(900)));
     assert_eq!(config.backups[0].continuous_period, Some(Duration::from_secs(7)));
+}
+
+#[test]
+fn the_keys_of_0_1_5_keep_their_meaning() {
+    let config = Config::read("tests/data/released/config-624f9e7d.yaml").unwrap();
+    assert_eq!(config.requests_per_second, 250);
+    let metrics = config.metrics.unwrap();
+    assert_eq!(metrics.listen.to_string(), "0.0.0.0:9001");
+    assert_eq!(
+        [metrics.token_file, metrics.certificate_file, metrics.key_file],
+        ["/keys/metrics-token", "/keys/metrics.crt", "/keys/metrics.key"]
+            .map(|file| Some(file.into()))
+    );
+    assert!(!config.metrics_proxy.unwrap().compression);
 }

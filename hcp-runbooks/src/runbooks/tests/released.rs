@@ -125,6 +125,8 @@ fn records_of_format_11_keep_their_way_and_their_values() {
         state
     }
     assert!(open::<RestoreState>("restore", "put the backup in place").downtime.since.is_some());
+    let origin = open::<RestoreState>("moment", "put the backup in place").origin;
+    assert!(origin.moment() == Some("latest") && origin.fold().is_none());
     let backups = open::<MoveState>("move", "start the control plane on the destination").backups;
     assert!(backups.of_destination() > backups.of_source().pop());
 }
