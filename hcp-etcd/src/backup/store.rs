@@ -26,8 +26,10 @@ mod losses;
 mod objects;
 mod past;
 mod policy;
+mod presence;
 mod prune;
 mod records;
+mod remembered;
 pub(super) mod restores;
 pub(super) mod scratch;
 pub(super) mod segment;
@@ -57,11 +59,14 @@ use tokio::sync::Semaphore;
 use crate::snapshot::EncryptionKey;
 
 use self::cache::{Budgets, Cache};
-pub use self::choice::{Chosen, DataChoice};
+pub use self::choice::Chosen;
 pub(super) use self::claim::Claimant;
 use self::directory::make_private;
 pub use self::local_fold::LocalFold;
 use self::local_fold::Unstored;
+use self::policy::WritePolicy;
+use self::presence::Presence;
+use self::remembered::RememberedStore;
 use super::clouds::environment::Environment;
 use super::formats::codec::Codec;
 #[cfg(feature = "age")]
@@ -103,6 +108,8 @@ const LEFT_OVER: Duration = Duration::from_secs(24 * 60 * 60);
 /// # Defaults
 ///
 /// - Backups are not compressed, encrypted or signed, and signatures are not checked.
+/// - The first backup in a bucket needs recipients, or [`allowing_unencrypted`](Self::allowing_unencrypted).
+/// - After an encrypted or a signed backup, a write without that protection is refused.
 /// - Temporary snapshots go to the system's directory for temporary files.
 /// - Drills (test restores) run the `etcd` in `PATH`.
 /// - No backup expires by itself. To apply a retention policy, call [`prune`](Self::prune), or run
@@ -120,9 +127,9 @@ const LEFT_OVER: Duration = Duration::from_secs(24 * 60 * 60);
 /// | add a snapshot file | [`import`](Self::import) |
 /// | read a snapshot file without a store | [`open_file`](Self::open_file) |
 /// | list the backups | [`listing`](Self::listing) |
-/// | choose the newest backup | [`Listing::newest`](super::Listing::newest) |
 /// | find a backup by its id | [`get`](Self::get) |
 /// | find the newest data, in a backup or a recording | [`choose`](Self::choose) |
+/// | check that the newest data are not in doubt | [`doubt`](Self::doubt) |
 /// | go on after etcd has lost data | [`accept_loss`](Self::accept_loss) |
 /// | verify the files of a backup | [`check`](Self::check) |
 /// | prove that etcd starts from a backup | [`drill`](Self::drill) |
@@ -143,6 +150,9 @@ pub struct BackupStore {
     folder: Path,
     /// The same store, if it is a directory.
     pub(super) local: Option<Arc<LocalFileSystem>>,
+    presence: Option<Arc<Presence>>,
+    /// `false` for a directory, and for the caller's own object store.
+    is_bucket: bool,
     pub(super) scratch: PathBuf,
     pub(super) programs: PathBuf,
     saved_keys: Arc<[String]>,
@@ -154,7 +164,7 @@ pub struct BackupStore {
     kept: Option<Arc<kept::KeptSnapshot>>,
     cache: Option<Arc<Cache>>,
     budgets: Arc<Budgets>,
-    requires_encryption: bool,
+    policy: WritePolicy,
     /// `true` once the server has answered a conditional write with "not implemented".
     lacks_conditions: Arc<AtomicBool>,
 }
@@ -167,6 +177,8 @@ impl BackupStore {
             signer: None,
             folder: Path::default(),
             local: None,
+            presence: None,
+            is_bucket: false,
             scratch: std::env::temp_dir(),
             programs: PathBuf::new(),
             saved_keys: Arc::default(),
@@ -177,9 +189,13 @@ impl BackupStore {
             kept: None,
             cache: None,
             budgets: Arc::default(),
-            requires_encryption: false,
+            policy: WritePolicy::default(),
             lacks_conditions: Arc::default(),
         }
+    }
+
+    fn bucket(objects: Arc<dyn ObjectStore>) -> Self {
+        Self { is_bucket: true, ..Self::new(objects) }
     }
 
     /// Creates a backup store in an S3 bucket. Does not connect yet.
@@ -201,16 +217,25 @@ impl BackupStore {
         variables: impl IntoIterator<Item = (impl Into<String>, impl Into<String>)>,
     ) -> Result<Self, BackupError> {
         let s3 = Arc::new(config.open(&Environment::new(variables))?);
-        Ok(Self { signer: Some(s3.clone()), ..Self::new(s3) })
+        Ok(Self { signer: Some(s3.clone()), ..Self::bucket(s3) })
     }
 
     /// Creates a backup store in a local directory, and creates the directory if it is missing.
     /// Other users cannot read the backups, unless you have shared the directory with their group.
     ///
+    /// If the directory vanishes later, calls fail with [`BackupError::StoreGone`] until it is back.
+    /// To notice that after a restart too, set [`StoreConfig::state_directory`](super::StoreConfig::state_directory).
+    ///
     /// # Errors
     /// [`BackupError::Config`] if the directory cannot be created.
     pub fn directory(path: impl AsRef<FilePath>) -> Result<Self, BackupError> {
-        let path = path.as_ref();
+        Self::remembered_directory(path.as_ref(), None)
+    }
+
+    fn remembered_directory(
+        path: &FilePath,
+        remembered: Option<RememberedStore>,
+    ) -> Result<Self, BackupError> {
         let unusable = |problem: &dyn fmt::Display| {
             BackupError::Config(format!(
                 "cannot open the backup store in {}: {problem}",
@@ -220,7 +245,9 @@ impl BackupStore {
         make_private(path).map_err(|error| unusable(&error))?;
         let local = LocalFileSystem::new_with_prefix(path).map_err(|error| unusable(&error))?;
         let local = Arc::new(local.with_fsync(true));
-        Ok(Self { local: Some(Arc::clone(&local)), ..Self::new(local) })
+        let root = path.canonicalize().map_err(|error| unusable(&error))?;
+        let presence = Some(Arc::new(Presence::new(root, remembered)));
+        Ok(Self { local: Some(Arc::clone(&local)), presence, ..Self::new(local) })
     }
 
     /// Keeps all files below a folder of the bucket.

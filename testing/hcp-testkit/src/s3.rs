@@ -4,7 +4,7 @@ use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use hcp_etcd::backup::S3Config;
+use hcp_etcd::backup::{BackupStore, S3Config};
 use http::{Request, Response, StatusCode};
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
@@ -101,6 +101,15 @@ impl S3Server {
         config.access_key = Some((Self::KEY_ID.to_owned(), Self::SECRET.into()));
         config.tls = Some(trusting(pki.ca())?);
         Ok(Self { config, port, ca: pki.ca().to_owned(), faults, dir, _task: task })
+    }
+
+    /// Returns a store in the bucket that may write unencrypted data.
+    ///
+    /// # Panics
+    /// Never, because the configuration is complete.
+    #[must_use]
+    pub fn store(&self) -> BackupStore {
+        BackupStore::s3(self.config()).expect("a complete configuration").allowing_unencrypted()
     }
 
     /// Returns the path of the certificate of the server's authority, in PEM format.

@@ -34,6 +34,7 @@ pub(crate) async fn measure() -> Result<[Row; 3], Failure> {
     let cluster = EtcdCluster::builder().members(1).plaintext().start().await?;
     let (server, clock) = (S3Server::start().await?, Arc::new(ShiftedClock::default()));
     let store = BackupStore::s3(server.config())?
+        .allowing_unencrypted()
         .with_signing_key(SigningKey::read(format!("{KEYS}.key"))?)
         .with_trusted_keys(TrustedKeys::read(format!("{KEYS}.pub"))?);
     let client = Client::new(cluster.topology().clone(), cluster.client_options()?)?;

@@ -18,7 +18,7 @@ pub(crate) async fn measure() -> Result<[Row; 2], Failure> {
     let server = S3Server::start().await?;
     let (link, config) = server.behind_link(100_000_000).await?;
     let client = Client::new(cluster.topology().clone(), cluster.client_options()?)?;
-    let recorder = Recorder::new(BackupStore::s3(&config)?, CLUSTER, client);
+    let recorder = Recorder::new(BackupStore::s3(&config)?.allowing_unencrypted(), CLUSTER, client);
     let mut state = recorder.subscribe();
     let _task = JoinSet::from_iter([recorder.run(CancellationToken::new())]);
     let silence = || {

@@ -71,6 +71,16 @@ impl Codec {
         }
     }
 
+    /// Encrypts to the store's own identities, if each key that opens an earlier file is among them.
+    pub(in crate::backup) fn encrypt_like(&mut self, earlier: &Encoding) {
+        let mut own = self.clone();
+        own.keep_encrypting();
+        let keys = own.public_keys();
+        if earlier.is_encrypted() && earlier.age_recipients.iter().all(|key| keys.contains(key)) {
+            *self = own;
+        }
+    }
+
     pub(in crate::backup) const fn has_identities(&self) -> bool {
         #[cfg(feature = "age")]
         if self.identities.is_some() {

@@ -27,17 +27,6 @@ pub enum Unchecked {
     Signature,
 }
 
-/// A protection that other backups have, and that a new one would lack.
-#[non_exhaustive]
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Weakening {
-    /// The store has encrypted snapshots, but no recipients.
-    Unencrypted,
-    /// The store has signatures, but no signing key.
-    Unsigned,
-}
-
 /// A store that has accepted, returned and deleted an object.
 #[non_exhaustive]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -62,17 +51,6 @@ impl fmt::Display for Unchecked {
         f.write_str(match self {
             Self::Decryption => "that your private key decrypts the backup",
             Self::Signature => "who wrote the backup (that needs a signature and trusted keys)",
-        })
-    }
-}
-
-impl fmt::Display for Weakening {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Unencrypted => {
-                "other backups are encrypted, but a new one will be PLAIN (unencrypted)"
-            }
-            Self::Unsigned => "other backups are signed, but a new one will be UNSIGNED",
         })
     }
 }

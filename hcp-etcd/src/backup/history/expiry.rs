@@ -1,6 +1,7 @@
 //! Lets backups and segments expire together, so that each default of a restore keeps its files.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use jiff::Timestamp;
 
@@ -9,8 +10,30 @@ use super::restore_point::{RestorePoint, RestoreTarget};
 use super::retention::branch_ends;
 use crate::backup::formats::ancestry::Cause;
 use crate::backup::formats::chain::{Chain, SegmentFile};
+use crate::time::before;
+
+/// The shortest time without a stored file that may be the jump of a clock.
+const SUSPECT_SILENCE: Duration = Duration::from_secs(15 * 60);
 
 impl BackupCatalog {
+    /// Returns the oldest moment that a recording must keep.
+    ///
+    /// A clock that jumps ahead leaves a silence between the times of the files, and the store may
+    /// have the same clock. So the longest silence in the window does not count towards `keep`.
+    pub(in crate::backup) fn window_start(&self, now: Timestamp, keep: Duration) -> Timestamp {
+        let segments = self.chains.iter().flat_map(|chain| &chain.files).map(|file| file.until);
+        let stored = segments.chain(self.taken().map(|backup| backup.time));
+        let mut times: Vec<_> = stored.filter(|time| *time < now).chain([now]).collect();
+        times.sort_unstable();
+        let start = before(now, keep);
+        let in_window = times.windows(2).filter(|pair| pair[1] > start);
+        let silences = in_window.map(|pair| pair[1].duration_since(pair[0]).unsigned_abs());
+        before(
+            start,
+            silences.filter(|silence| *silence > SUSPECT_SILENCE).max().unwrap_or_default(),
+        )
+    }
+
     /// Returns the ids of the backups that stay, whatever the retention says.
     pub(in crate::backup) fn needed_backups(&self) -> BTreeSet<String> {
         let copies = self.copies().into_iter();

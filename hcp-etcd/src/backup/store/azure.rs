@@ -78,6 +78,6 @@ impl BackupStore {
             .with_crypto_provider(http.crypto.clone())
             .with_http_connector(http)
             .build();
-        Ok(Self::new(Arc::new(built.map_err(|error| BackupError::Config(error.to_string()))?)))
+        Ok(Self::bucket(Arc::new(built.map_err(|error| BackupError::Config(error.to_string()))?)))
     }
 }

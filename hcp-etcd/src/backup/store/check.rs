@@ -1,20 +1,16 @@
 //! Checks backups, and the store itself.
 
-use futures_util::{StreamExt as _, TryStreamExt as _};
-use object_store::path::Path;
 use tokio::io::sink;
 
 use crate::backup::formats::codec::Encoding;
-use crate::backup::formats::manifest::{SIGNATURE, directory, new_file};
-use crate::backup::{Backup, BackupError, Checked, StoreTrial, Unchecked, Weakening};
+use crate::backup::formats::manifest::{directory, new_file};
+use crate::backup::{Backup, BackupError, Checked, StoreTrial, Unchecked};
 use crate::clock::{Clock, SystemClock};
 
 use super::BackupStore;
 
 /// The directory for the object of a trial. No namespace of Kubernetes has this name.
-const TRIAL: &str = "hcp.trial";
-/// The number of files that show the settings of a store for a new cluster.
-const SAMPLE: usize = 1000;
+pub(super) const TRIAL: &str = "hcp.trial";
 
 impl BackupStore {
     /// Checks that a backup is intact: reads all its files, and decrypts the files if the store has
@@ -36,29 +32,6 @@ impl BackupStore {
             (!self.signatures.are_required()).then_some(Unchecked::Signature),
         ];
         Ok(Checked { backup: backup.clone(), unchecked: unchecked.into_iter().flatten().collect() })
-    }
-
-    /// Reports whether a new backup would be unencrypted or unsigned although earlier backups are
-    /// encrypted or signed. If the cluster has no backups, some backups of other clusters are
-    /// compared instead. Call this before you take a backup by hand.
-    ///
-    /// # Errors
-    /// [`BackupError::Store`] if the store cannot list its files.
-    pub async fn weakenings(&self, cluster: &str) -> Result<Vec<Weakening>, BackupError> {
-        let mut files = self.files(cluster).await?;
-        if files.is_empty() {
-            let sample = self.objects.list(None).take(SAMPLE).try_collect();
-            files = self.ask("list", &Path::default(), sample).await?;
-        }
-        let has = |endings: &[&str]| {
-            files.iter().any(|file| endings.iter().any(|end| file.location.as_ref().ends_with(end)))
-        };
-        let found = [
-            (has(&[".db.age", ".db.zst.age"]) && !self.has_recipients())
-                .then_some(Weakening::Unencrypted),
-            (has(&[SIGNATURE]) && !self.signatures.are_made()).then_some(Weakening::Unsigned),
-        ];
-        Ok(found.into_iter().flatten().collect())
     }
 
     /// Tests the store's credentials and permissions: writes, reads and deletes one small object

@@ -18,6 +18,7 @@ impl BackupStore {
     /// # Errors
     /// [`BackupError::Store`] if the store cannot list its folders.
     pub async fn clusters(&self) -> Result<Vec<String>, BackupError> {
+        self.check_present().await?;
         let (mut clusters, mut folders) = (Vec::new(), vec![Path::default()]);
         for depth in 0..=DEPTH {
             let list = |folder: Path| async move {

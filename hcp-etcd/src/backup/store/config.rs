@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use object_store::path::Path;
 use serde::{Deserialize, Serialize};
 
+use super::remembered::RememberedStore;
 use crate::backup::{BackupError, BackupStore, S3Config};
 
 /// The place of backups. It has no secrets: credentials come from the environment, as for the cloud's own tools.
@@ -13,6 +14,7 @@ use crate::backup::{BackupError, BackupStore, S3Config};
 // A CRD must not have `additionalProperties` beside `properties`.
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema), schemars(!deny_unknown_fields))]
 #[serde(default, deny_unknown_fields)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a key of a configuration file")]
 pub struct StoreConfig {
     /// A directory, `s3://BUCKET`, `gs://BUCKET` or `azure://ACCOUNT/CONTAINER`. A `/FOLDER` may follow a bucket or container.
     pub url: String,
@@ -51,6 +53,19 @@ pub struct StoreConfig {
     /// Forbids plain writes. The store keeps this rule, so it also binds commands without this setting.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub require_encryption: bool,
+    /// Allows data without encryption in an empty bucket, and after encrypted backups.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub unencrypted: bool,
+    /// Allows data without a signature after signed backups.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub unsigned: bool,
+    /// The directory for a record of each directory store that this program writes to. A recorded
+    /// store does not open while its volume is unmounted. Default: nothing is remembered.
+    #[serde(skip)]
+    pub state_directory: Option<PathBuf>,
+    /// Opens a directory although the remembered store is not there. The first write replaces that memory.
+    #[serde(skip)]
+    pub new_store: bool,
 }
 
 impl StoreConfig {
@@ -64,6 +79,7 @@ impl StoreConfig {
     ///
     /// # Errors
     /// [`BackupError`] with the setting that is wrong, or with the feature that this program lacks.
+    /// [`BackupError::StoreGone`] if a [remembered](Self::state_directory) store is not there.
     pub fn open(&self) -> Result<BackupStore, BackupError> {
         let store = self.with_signatures(self.with_keys(self.place()?)?)?;
         let mut store = store.with_saved_keys(&self.saved_keys);
@@ -75,6 +91,12 @@ impl StoreConfig {
         }
         if self.require_encryption {
             store = store.with_required_encryption();
+        }
+        if self.unencrypted {
+            store = store.allowing_unencrypted();
+        }
+        if self.unsigned {
+            store = store.allowing_unsigned();
         }
         if !self.compression {
             return Ok(store);
@@ -117,7 +139,7 @@ impl StoreConfig {
                     "a backup store in a local directory has no endpoint or region; write a bucket as s3://BUCKET",
                 ));
             }
-            return BackupStore::directory(&self.url);
+            return self.directory();
         };
         let names: Vec<_> = rest.trim_end_matches('/').split('/').collect();
         if names.iter().any(|name| name.is_empty() || name.contains(['@', '?', ':'])) {
@@ -153,6 +175,16 @@ impl StoreConfig {
             _ => Err(refused(FORMS)),
         };
         Ok(store?.in_folder(folder))
+    }
+
+    fn directory(&self) -> Result<BackupStore, BackupError> {
+        let path = self.url.as_ref();
+        let remembered =
+            self.state_directory.as_ref().map(|state| RememberedStore::new(state, path));
+        if !self.new_store {
+            remembered.iter().try_for_each(RememberedStore::check)?;
+        }
+        BackupStore::remembered_directory(path, remembered)
     }
 
     fn s3(&self, bucket: &str) -> Result<BackupStore, BackupError> {

@@ -1,12 +1,13 @@
 //! The permissions and the leftovers of a store that is a directory.
 
-use std::fs::{self, DirBuilder, Metadata, Permissions};
+use std::fs::{self, DirBuilder, File, Metadata, Permissions};
 use std::io;
-use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt, chown, lchown};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt, chown, fchown, lchown};
 use std::path::Path as FilePath;
 use std::time::Duration;
 
 use object_store::path::Path;
+use rustix::fs::{Mode, OFlags};
 
 use super::BackupStore;
 use super::objects::failed;
@@ -15,6 +16,7 @@ use crate::backup::formats::error::unusable_file;
 use crate::backup::formats::manifest::{directory, stem_of};
 
 const OWNER: u32 = 0o700;
+const OWNER_OF_FILE: u32 = 0o600;
 const GROUP: u32 = 0o070;
 const OTHERS: u32 = 0o007;
 const GROUP_READS: u32 = 0o040;
@@ -22,9 +24,10 @@ const GROUP_READS: u32 = 0o040;
 const SET_GROUP: u32 = 0o2000;
 
 impl BackupStore {
-    /// Creates the directory of a cluster, and closes it to other users. The store itself creates files that everybody can read.
+    /// Creates the directory of a cluster, and closes it to other users. A file gets its mode only when it is complete.
     pub(super) fn prepare_directory(&self, cluster: &str) -> Result<(), BackupError> {
         let Some(local) = &self.local else { return Ok(()) };
+        self.mark_directory()?;
         let path = directory(cluster);
         let own = local.path_to_filesystem(&path).map_err(|e| failed("write", &path, &e))?;
         let levels: Vec<_> = own.ancestors().take(path.parts().count()).collect();
@@ -32,22 +35,10 @@ impl BackupStore {
         created.and_then(|()| close(&own)).map_err(unusable_file(&own))
     }
 
-    /// Lets the owner of the directory, and the group of a shared directory, read a new file, whatever the umask is.
-    pub(super) fn share(&self, file: &Path) {
-        let Some(Ok(file)) = self.local.as_ref().map(|local| local.path_to_filesystem(file)) else {
-            return;
-        };
-        let owner = |path: &FilePath| fs::metadata(path).map(|found| found.uid());
-        if let (Some(Ok(user @ 1..)), Ok(0)) = (file.parent().map(owner), owner(&file)) {
-            // The owner of the directory must not be able to redirect this through a link.
-            let _ = lchown(&file, Some(user), None);
-        }
-        let mode = |path: &FilePath| fs::metadata(path).map(|found| found.mode());
-        if let (Some(Ok(directory)), Ok(own)) = (file.parent().map(mode), mode(&file))
-            && directory & !own & GROUP_READS != 0
-        {
-            // Some file systems have no modes.
-            let _ = fs::set_permissions(&file, Permissions::from_mode(own | GROUP_READS));
+    /// Gives a new file of a directory store its owner and its mode.
+    pub(super) fn restrict(&self, file: &Path) {
+        if let Some(Ok(file)) = self.local.as_ref().map(|local| local.path_to_filesystem(file)) {
+            restrict(&file);
         }
     }
 
@@ -66,6 +57,20 @@ impl BackupStore {
                 let _ = fs::remove_file(entry.path());
             }
         }
+    }
+}
+
+/// Lets only the owner of the directory, and the group of a shared directory, read a new file, whatever the umask is.
+pub(super) fn restrict(path: &FilePath) {
+    // The owner of the directory must not be able to redirect this through a link.
+    let flags = OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
+    let file = rustix::fs::open(path, flags, Mode::empty()).map(File::from);
+    let (Ok(file), Some(Ok(directory))) = (file, path.parent().map(fs::metadata)) else { return };
+    // Some file systems have no modes and no owners.
+    let mode = OWNER_OF_FILE | shared_bits(&directory) & GROUP_READS;
+    let _ = file.set_permissions(Permissions::from_mode(mode));
+    if directory.uid() != 0 && file.metadata().is_ok_and(|found| found.uid() == 0) {
+        let _ = fchown(&file, Some(directory.uid()), None);
     }
 }
 

@@ -86,7 +86,7 @@ impl BackupStore {
         let source = builder.clone();
         let load = move || Ok(Arc::clone(build(source.clone())?.credentials()));
         let tokens = Tokens(Reloading::load("the key for Google Cloud Storage", files, load)?);
-        Ok(Self::new(Arc::new(build(builder.with_credentials(Arc::new(tokens)))?)))
+        Ok(Self::bucket(Arc::new(build(builder.with_credentials(Arc::new(tokens)))?)))
     }
 }
 

@@ -19,7 +19,7 @@ use crate::backup::history::survey::Reference;
 use crate::backup::store::scratch::unnamed_file;
 use crate::backup::store::source::{CLUSTER_VERSION, openshift_id_in};
 use crate::backup::{
-    Archive, Backup, BackupError, ImportOptions, ImportProblem, Imported, ImportedKind, Weakening,
+    Archive, Backup, BackupError, ImportOptions, ImportProblem, Imported, ImportedKind,
 };
 use crate::clock::{Clock, SystemClock};
 use crate::snapshot::SnapshotError;
@@ -43,7 +43,7 @@ impl BackupStore {
     ///
     /// # Errors
     /// [`BackupError::Import`] if the file is truncated, damaged, too large, or not an etcd
-    /// database. Then nothing is stored.
+    /// database, and [`BackupError::Unprotected`] as for [`take`](Self::take). Then nothing is stored.
     pub async fn import(
         &self,
         cluster: &str,
@@ -63,24 +63,8 @@ impl BackupStore {
         options: &ImportOptions,
     ) -> Result<Backup, BackupError> {
         let mut store = self.clone();
-        let weakenings = self.weakenings(cluster).await?;
-        if weakenings.contains(&Weakening::Unsigned) {
-            warn!(target: "hcp_etcd::unchecked", "{}", Weakening::Unsigned);
-        }
-        if weakenings.contains(&Weakening::Unencrypted) {
+        if self.check_writable(cluster).await.is_err_and(|error| error.needs_recipients()) {
             store.codec.keep_encrypting();
-            if !store.has_recipients() {
-                if self
-                    .recent_listing(cluster, None)
-                    .await?
-                    .backups
-                    .first()
-                    .is_some_and(Backup::is_encrypted)
-                {
-                    return Err(BackupError::EncryptionRequired);
-                }
-                warn!(target: "hcp_etcd::unchecked", "{}", Weakening::Unencrypted);
-            }
         }
         store.import(cluster, file, options).await
     }
@@ -127,11 +111,11 @@ impl BackupStore {
         options: &ImportOptions,
     ) -> Result<Backup, BackupError> {
         check_name(cluster)?;
-        self.check_writable().await?;
+        let writer = self.writer(cluster).await?;
         let _turn = self.turns.acquire().await;
         let (backup, snapshot) = self.read_input(cluster, name, open, options).await?;
         Box::pin(self.compare_import(&backup, &snapshot.file)).await?;
-        Box::pin(self.put(backup, snapshot)).await
+        Box::pin(writer.put(backup, snapshot)).await
     }
 
     /// Warns if only the revision makes an import look newer than the last good data.

@@ -85,6 +85,7 @@ impl BackupStore {
         path: &Path,
         content: PutPayload,
     ) -> Result<bool, BackupError> {
+        self.mark_directory()?;
         let creating = async {
             if !self.lacks_conditions.load(Ordering::Relaxed) {
                 match self.objects.put_opts(path, content.clone(), PutMode::Create.into()).await {
@@ -105,7 +106,7 @@ impl BackupStore {
                 found => found.map(|_| false),
             }
         };
-        self.ask("write", path, creating).await.inspect(|_| self.share(path))
+        self.ask("write", path, creating).await.inspect(|_| self.restrict(path))
     }
 
     /// Reads a manifest, or returns `None` if it was deleted meanwhile.
@@ -166,6 +167,7 @@ impl BackupStore {
 
     /// Lists the files of a cluster, in the order that [`entry_of`] needs.
     pub(super) async fn files(&self, cluster: &str) -> Result<Vec<ObjectMeta>, BackupError> {
+        self.check_present().await?;
         let directory = directory(cluster);
         let listing = self.objects.list_with_delimiter(Some(&directory));
         let mut files = self.ask("list", &directory, listing).await?.objects;
@@ -214,8 +216,9 @@ impl BackupStore {
         path: &Path,
         content: Vec<u8>,
     ) -> Result<(), BackupError> {
+        self.mark_directory()?;
         self.ask("write", path, self.objects.put(path, content.into())).await?;
-        self.share(path);
+        self.restrict(path);
         Ok(())
     }
 

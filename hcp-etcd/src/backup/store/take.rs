@@ -49,7 +49,8 @@ impl BackupStore {
     /// Dropping the future is safe at any point.
     ///
     /// # Errors
-    /// [`BackupError::Untrusted`] if members cannot be compared, or if no majority agrees. Other
+    /// [`BackupError::Untrusted`] if members cannot be compared, or if no majority agrees.
+    /// [`BackupError::Unprotected`] if the backup would lack encryption or a signature. Other
     /// errors contain the object or file, and the remedy.
     pub async fn take(&self, cluster: &str, client: &Client) -> Result<Backup, BackupError> {
         let _turn = self.turns.acquire().await;
@@ -84,7 +85,17 @@ impl BackupStore {
         attachment: Option<Attachment>,
     ) -> Result<Backup, BackupError> {
         check_name(cluster)?;
-        self.check_writable().await?;
+        let writer = self.writer(cluster).await?;
+        writer.take_permitted(slot, cluster, client, attachment).await
+    }
+
+    async fn take_permitted(
+        &self,
+        slot: Timestamp,
+        cluster: &str,
+        client: &Client,
+        attachment: Option<Attachment>,
+    ) -> Result<Backup, BackupError> {
         // An etcd that does not answer gets its exact error from the comparison.
         let known_id = openshift_id(client).await.ok();
         let mut past = match &known_id {

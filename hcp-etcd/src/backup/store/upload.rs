@@ -154,6 +154,7 @@ impl BackupStore {
         encoding: Encoding,
         path: Path,
     ) -> Result<Sent, BackupError> {
+        self.mark_directory()?;
         let began = SystemClock.now();
         let upload = self.ask("write", &path, self.objects.put_multipart(&path)).await?;
         let mut upload = WriteMultipart::new_with_chunk_size(upload, PART);
@@ -167,7 +168,7 @@ impl BackupStore {
         };
         // The last parts may take any time, as long as they make progress.
         let failure = upload.finish().await.err().map(|error| failed("write", &path, &error));
-        self.share(&path);
+        self.restrict(&path);
         let sha256 = (!encoding.is_plain()).then(|| stored.sha256());
         Ok(Sent { path, encoding, began, crc, size: stored.size, sha256, failure })
     }

@@ -12,6 +12,7 @@ mod drills;
 mod encoded;
 mod import;
 mod odd_stores;
+mod protection;
 mod signed;
 mod tail;
 
@@ -81,11 +82,12 @@ fn the_futures_can_be_sent_to_another_thread() {
     sent(|(store, ..), _| async { store.prune(PROD, &Retention::default()).await });
 }
 
-/// Returns the paths of all files below a directory.
+/// Returns the paths of all files below a directory, without the marker of the store.
 fn files(directory: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
     let mut found: Vec<_> =
         entries.flat_map(|path| if path.is_dir() { files(&path) } else { vec![path] }).collect();
+    found.retain(|path| !path.file_name().unwrap().to_string_lossy().starts_with("hcp.store-"));
     found.sort();
     found
 }
@@ -142,7 +144,7 @@ async fn a_large_backup_goes_to_s3_in_parts_and_comes_back() {
         writer.put(format!("large/{number}"), vec![number; 1 << 20], None).await.unwrap();
     }
     let server = S3Server::start().await.unwrap();
-    let store = BackupStore::s3(server.config()).unwrap();
+    let store = server.store();
     let parts = Arc::new(AtomicUsize::new(0));
     let counted = Arc::clone(&parts);
     server.harm(move |call| {
@@ -172,7 +174,7 @@ async fn a_large_backup_goes_to_s3_in_parts_and_comes_back() {
 async fn a_backup_survives_any_broken_request() {
     let (cluster, client) = single().await;
     let server = S3Server::start().await.unwrap();
-    let store = BackupStore::s3(server.config()).unwrap();
+    let store = server.store();
     let faults = [
         Before(Harm::Lost),
         After(Harm::Lost),
@@ -207,7 +209,7 @@ async fn a_backup_survives_any_broken_request() {
 async fn a_killed_backup_is_no_backup_and_is_cleaned_up() {
     let (cluster, client) = single().await;
     let server = S3Server::start().await.unwrap();
-    let store = BackupStore::s3(server.config()).unwrap();
+    let store = server.store();
     let mut complete = 0;
     for write in 1.. {
         let ended = server.killed_after_write(write, store.take(PROD, &client)).await;
@@ -257,7 +259,7 @@ async fn every_object_is_encrypted_with_the_key_that_was_asked_for() {
     });
     let mut config = server.config().clone();
     config.kms_key = Some("key-1".to_owned());
-    BackupStore::s3(&config).unwrap().take(PROD, &client).await.unwrap();
+    BackupStore::s3(&config).unwrap().allowing_unencrypted().take(PROD, &client).await.unwrap();
     let keys: Vec<_> = keys.try_iter().collect();
     assert!(keys.len() >= 2 && keys.iter().flatten().count() == keys.len(), "{keys:?}");
     assert!(keys.iter().flatten().all(|key| key == "key-1"), "{keys:?}");
@@ -267,7 +269,7 @@ async fn every_object_is_encrypted_with_the_key_that_was_asked_for() {
 async fn secrets_stay_secret() {
     let (cluster, client) = single().await;
     let server = S3Server::start().await.unwrap();
-    let store = BackupStore::s3(server.config()).unwrap();
+    let store = server.store();
     let backup = store.take(PROD, &client).await.unwrap();
     let url = store.presigned_url(&backup, Duration::from_secs(60)).await.unwrap();
     assert!(url.reveal().len() <= 1024 && url.reveal().contains("X-Amz-Signature="));
@@ -285,7 +287,7 @@ async fn secrets_stay_secret() {
     for begins in
         ["https://backups.localhost:", "https://backups.s3.us-east-1.amazonaws.com/clusters/"]
     {
-        let elsewhere = BackupStore::s3(&config).unwrap();
+        let elsewhere = BackupStore::s3(&config).unwrap().allowing_unencrypted();
         let url = elsewhere.presigned_url(&backup, Duration::from_secs(60)).await.unwrap();
         assert!(url.reveal().starts_with(begins), "{}", url.reveal());
         config.endpoint = None;
@@ -415,7 +417,7 @@ async fn no_backup_is_deleted_while_the_newest_is_damaged() {
 async fn a_backup_whose_manifest_is_lost_is_not_reported_as_taken() {
     let (_cluster, client) = single().await;
     let server = S3Server::start().await.unwrap();
-    let store = BackupStore::s3(server.config()).unwrap();
+    let store = server.store();
     let bucket = server.bucket();
     server.harm(move |call| {
         if call.method == Method::GET {
@@ -433,7 +435,7 @@ async fn a_backup_whose_manifest_is_lost_is_not_reported_as_taken() {
 async fn a_store_that_loses_manifests_for_a_moment_keeps_its_backups() {
     let (_cluster, client) = single().await;
     let server = S3Server::start().await.unwrap();
-    let store = BackupStore::s3(server.config()).unwrap();
+    let store = server.store();
     let old = store.take(PROD, &client).await.unwrap();
     for file in files(&server.bucket().join(PROD)) {
         make_old(&file);
@@ -688,7 +690,7 @@ async fn of_two_replicas_one_takes_the_backup_that_is_due() {
     let metrics = EtcdMetrics::register(&mut registry);
     let stop = CancellationToken::new();
     let replicas = [(); 2].map(|()| {
-        let store = BackupStore::s3(server.config()).unwrap();
+        let store = server.store();
         // The last backup was due in 2019, the next one is in 2069.
         let schedule = Schedule::every(Duration::from_secs(50 * 365 * 24 * 60 * 60));
         let backups = Backups::new(store, PROD, client.clone()).with_schedule(schedule);
@@ -900,7 +902,7 @@ async fn a_member_that_is_cut_off_does_not_hide_newer_corruption() {
 #[tokio::test]
 async fn a_manifest_that_cannot_be_read_does_not_stop_the_schedule() {
     let ((_cluster, client), server) = (single().await, S3Server::start().await.unwrap());
-    let store = BackupStore::s3(server.config()).unwrap();
+    let store = server.store();
     let first = store.take(PROD, &client).await.unwrap();
     let manifest = format!("{}.json", first.file.rsplit_once('-').unwrap().0);
     server.harm(move |call| call.path.ends_with(&manifest).then_some(Before(Harm::Status(403))));
@@ -977,7 +979,7 @@ impl Turns {
 #[tokio::test]
 async fn a_deletion_is_reported_although_the_rest_of_the_cleaning_fails() {
     let ((_cluster, client), server) = (single().await, S3Server::start().await.unwrap());
-    let store = BackupStore::s3(server.config()).unwrap();
+    let store = server.store();
     for _ in 0..3 {
         store.take(PROD, &client).await.unwrap();
     }
@@ -1002,7 +1004,7 @@ async fn a_deletion_is_reported_although_the_rest_of_the_cleaning_fails() {
 #[tokio::test]
 async fn a_full_store_is_pruned_and_takes_backups_again() {
     let ((_cluster, client), server) = (single().await, S3Server::start().await.unwrap());
-    let (store, bucket) = (BackupStore::s3(server.config()).unwrap(), server.bucket());
+    let (store, bucket) = (server.store(), server.bucket());
     for _ in 0..3 {
         store.take(PROD, &client).await.unwrap();
     }

@@ -91,7 +91,7 @@ impl TwoSides {
         let mut config = s3.config().clone();
         // The pods of etcd have a `localhost` of their own.
         config.endpoint = config.endpoint.map(|url| url.replace("localhost", "127.0.0.1"));
-        let store = BackupStore::s3(&config).unwrap();
+        let store = BackupStore::s3(&config).unwrap().allowing_unencrypted();
         Self { source, destination, old, new, s3, store, cloud }
     }
 

@@ -74,7 +74,7 @@ async fn backups_are_taken_read_and_pruned_in_azurite() {
     let mut config = AzureConfig::new("account", "backups");
     (config.endpoint, config.access_key) = (Some(endpoint), Some(KEY.into()));
     config.tls = S3Server::start().await.unwrap().config().tls.clone();
-    let store = BackupStore::azure(&config).unwrap();
+    let store = BackupStore::azure(&config).unwrap().allowing_unencrypted();
 
     let problem = Turns::of(Backups::new(store.clone(), PROD, client.clone())).next().await;
     assert!(problem.is_none(), "{problem:?}");

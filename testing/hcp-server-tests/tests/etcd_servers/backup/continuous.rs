@@ -120,7 +120,7 @@ async fn folds_equal_their_source_whatever_is_killed() {
     let (server, is_down) = (S3Server::start().await.unwrap(), Arc::new(AtomicBool::new(false)));
     let switch = Arc::clone(&is_down);
     server.harm(move |_| switch.load(Ordering::SeqCst).then_some(Before(Harm::Lost)));
-    let store = protected(BackupStore::s3(server.config()).unwrap());
+    let store = protected(server.store());
     let store = store.with_programs(cluster.assets().etcd.parent().unwrap());
     let (client, random) = (connect(&cluster), &mut fastrand::Rng::with_seed(1));
     write(&cluster, 0, 60, random).await;
@@ -364,7 +364,7 @@ async fn a_stopped_recorder_stores_the_last_write_and_the_time_without_it_is_ref
     let unencrypted = Running::start(&plain, &client);
     let refused =
         eventually("the refusal", PATIENCE, async || unencrypted.state.borrow().problem.clone());
-    assert!(refused.await.unwrap().to_string().contains("would be PLAIN"));
+    assert!(refused.await.unwrap().needs_recipients());
     drop(unencrypted);
     Running::start(&store, &client).caught_up().await;
     let refused = store.fold(PROD, Moment::Time(during)).await.unwrap_err().to_string();

@@ -47,7 +47,7 @@ async fn a_backup_is_taken_without_the_private_key_and_opens_without_this_crate(
     let mut etcd = cluster.client(0).await.unwrap();
     etcd.put("/registry/secrets/a/b", "k8s:enc:aescbc:v1:key1:...", None).await.unwrap();
     let (text, key) = new_key();
-    let plain = BackupStore::s3(server.config()).unwrap();
+    let plain = server.store();
     let refused = plain.take_with(PROD, &client, attachment()).await.unwrap_err();
     assert!(refused.needs_recipients(), "{refused}");
     assert_eq!(files(&server.bucket()).len(), 0);

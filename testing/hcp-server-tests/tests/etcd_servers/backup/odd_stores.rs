@@ -167,7 +167,7 @@ async fn an_upload_outlasts_an_outage_of_the_store() {
             && began.get_or_insert_with(Instant::now).elapsed() < Duration::from_secs(12);
         is_down.then_some(Before(Harm::Status(503)))
     });
-    let store = BackupStore::s3(server.config()).unwrap();
+    let store = server.store();
     assert_eq!([import(&store).await], *store.list(PROD).await.unwrap());
 }
 
@@ -178,9 +178,11 @@ async fn a_server_without_checksums_works_with_amazons_variable() {
         let mut names = call.headers.keys().map(hyper::header::HeaderName::as_str);
         names.any(|name| name.contains("checksum")).then_some(Before(Harm::Status(400)))
     });
-    BackupStore::s3(server.config()).unwrap().try_out().await.unwrap_err();
+    server.store().try_out().await.unwrap_err();
     let variables = [("AWS_REQUEST_CHECKSUM_CALCULATION", "WHEN_REQUIRED")];
-    let store = BackupStore::s3_with_environment(server.config(), variables).unwrap();
+    let store = BackupStore::s3_with_environment(server.config(), variables)
+        .unwrap()
+        .allowing_unencrypted();
     store.delete(&import(&store).await).await.unwrap();
     assert!(store.try_out().await.unwrap().refuses_overwrites);
     assert!(files(&server.bucket()).is_empty());
@@ -189,7 +191,7 @@ async fn a_server_without_checksums_works_with_amazons_variable() {
 #[tokio::test]
 async fn no_plain_file_has_a_name_while_a_backup_is_read() {
     let (server, scratch) = (S3Server::start().await.unwrap(), tempfile::tempdir().unwrap());
-    let store = BackupStore::s3(server.config()).unwrap().with_scratch_directory(scratch.path());
+    let store = server.store().with_scratch_directory(scratch.path());
     let (backup, watched) = (import(&store).await, scratch.path().to_owned());
     let (sender, seen) = std::sync::mpsc::channel();
     server.harm(move |_| sender.send(files(&watched)).ok().and(None));
@@ -251,7 +253,7 @@ async fn a_server_may_lack_conditional_writes_or_ask_for_a_request_again() {
         (400, "RequestTimeout", 1),
     ] {
         let server = S3Server::start().await.unwrap();
-        let (store, mut left) = (BackupStore::s3(server.config()).unwrap(), times);
+        let (store, mut left) = (server.store(), times);
         server.harm(move |call| {
             let is_meant = if status == 400 {
                 call.query.contains("partNumber")

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use hcp_etcd::backup::{
     Backup, BackupError, BackupStore, Flaw, ImportOptions, Retention, SigningKey, TrustedKeys,
-    Unchecked, Weakening,
+    Unchecked,
 };
 
 use super::{PROD, files, make_old, manifests};
@@ -104,8 +104,7 @@ async fn no_backup_is_written_that_the_store_would_refuse() {
     assert!(files(directory.path()).is_empty());
     let writer = strict.with_signing_key(signing("test"));
     let backup = import(&writer, PROD).await.unwrap();
-    assert_eq!(writer.weakenings(PROD).await.unwrap(), []);
-    assert_eq!(open.weakenings(PROD).await.unwrap(), [Weakening::Unsigned]);
+    assert!(import(&open, PROD).await.unwrap_err().needs_signing_key());
     open.delete(&backup).await.unwrap();
     assert!(files(directory.path()).is_empty());
 }

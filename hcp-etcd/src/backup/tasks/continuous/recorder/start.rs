@@ -25,22 +25,15 @@ const RIVAL_SILENCE: Duration = Duration::from_secs(15);
 
 impl Recorder {
     pub(super) async fn find_start(&self) -> Result<(Live, Start), BackupError> {
+        self.memory().writer = None;
         loop {
             // An etcd that is down must cost no requests to the store.
             self.etcd.find_member(&self.cluster).await?;
-            self.store.check_writable().await?;
             let catalog = self.store.catalog(&self.cluster).await?;
+            self.check_protection(&catalog).await?;
             // Only a read after the listing has all that another recorder has stored.
             let live = self.etcd.find_member(&self.cluster).await?;
             let catalog = catalog.for_writer(Some(live.cluster_id));
-            if catalog.taken().next().is_some_and(Backup::is_encrypted)
-                && !self.store.has_recipients()
-            {
-                let problem = "the cluster's newest backup is encrypted, \
-                    but the recorded changes would be PLAIN (unencrypted); give a file of age recipients (public keys) in the \
-                    command-line option `recipients-file` (in a configuration file: `store.recipients_file`), or take a plain backup first";
-                return Err(BackupError::Config(problem.to_owned()));
-            }
             let mut spans = catalog.recorded_ranges();
             spans.retain(|recorded_range| !catalog.is_superseded(recorded_range.chain));
             if let Some(start) = self.start_at_end(&catalog, &spans, &live).await? {

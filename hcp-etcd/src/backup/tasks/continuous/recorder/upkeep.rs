@@ -31,12 +31,11 @@ impl Recorder {
                 let object = cursor.chain.directory(&self.cluster).to_string();
                 let problem = "lacks a file of recorded changes or a backup that was stored \
                     earlier, so some points in time may no longer be restorable; the continuous \
-                    backup tries to resume by itself; if the backup store is a directory, check \
-                    that its volume is still mounted, because new backups would otherwise go to \
-                    the disk below the mount point"
+                    backup tries to resume by itself"
                     .to_owned();
                 return Err(BackupError::Damaged { object, problem }.into());
             }
+            Box::pin(self.check_protection(&catalog)).await?;
             // The session notices a lost member itself. Ending it would add to an overload.
             let live = self.etcd.find_member(&self.cluster).await;
             if live.is_ok_and(|live| live.owner != cursor.chain.owner) {
@@ -45,6 +44,19 @@ impl Recorder {
             self.tidy(&catalog).await;
             Box::pin(self.renew_base(&catalog, &cursor)).await;
         }
+    }
+
+    /// Fails if segments would lack the encryption or the signatures of the backups. Only a new backup costs requests.
+    pub(super) async fn check_protection(
+        &self,
+        catalog: &BackupCatalog,
+    ) -> Result<(), BackupError> {
+        let newest = catalog.backups.iter().map(Backup::id).max().map(str::to_owned);
+        if self.memory().writer.as_ref().is_none_or(|(_, checked)| *checked != newest) {
+            let writer = self.store.writer(&self.cluster).await?;
+            self.memory().writer = Some((writer, newest));
+        }
+        Ok(())
     }
 
     /// Returns the history of the recorded etcd, also if that etcd is a copy.
@@ -70,7 +82,8 @@ impl Recorder {
 
     pub(super) async fn tidy(&self, catalog: &BackupCatalog) {
         let now = self.now();
-        let tidying = self.store.tidy_segments(&self.cluster, catalog, before(now, self.keep), now);
+        let oldest = catalog.window_start(now, self.keep);
+        let tidying = self.store.tidy_segments(&self.cluster, catalog, oldest, now);
         let failure = Box::pin(tidying).await.err();
         if let Some(error) = &failure {
             warn!(hosted_cluster = self.label, %error, "expired segments (files of recorded changes) could not be deleted");

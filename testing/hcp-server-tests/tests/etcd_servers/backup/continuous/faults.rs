@@ -129,7 +129,7 @@ async fn intact_files_replace_a_damaged_base_and_a_damaged_fold() {
 async fn a_merge_between_the_list_and_the_read_fails_no_reader() {
     let (cluster, client) = single().await;
     let server = S3Server::start().await.unwrap();
-    let store = BackupStore::s3(server.config()).unwrap();
+    let store = server.store();
     let recorder = Running::start(&store, &client);
     recorder.caught_up().await;
     put(&cluster, "a").await;
@@ -160,7 +160,7 @@ async fn a_merge_between_the_list_and_the_read_fails_no_reader() {
 async fn a_full_store_is_tidied() {
     let (cluster, client) = single().await;
     let server = S3Server::start().await.unwrap();
-    let store = BackupStore::s3(server.config()).unwrap();
+    let store = server.store();
     let recorder = Running::start(&store, &client);
     recorder.caught_up().await;
     put(&cluster, "old").await;
@@ -182,7 +182,7 @@ async fn a_full_store_is_tidied() {
 async fn hashes_are_stored_although_each_session_is_shorter_than_their_period() {
     let (cluster, client) = single().await;
     let server = S3Server::start().await.unwrap();
-    let store = BackupStore::s3(server.config()).unwrap();
+    let store = server.store();
     let mut writes = 0;
     server.harm(move |call| {
         let is_segment = call.method == "PUT" && call.path.ends_with(".segments");
@@ -214,7 +214,7 @@ async fn hashes_are_stored_although_each_session_is_shorter_than_their_period() 
 async fn a_read_only_store_gives_the_same_fold_again_after_more_writes() {
     let (cluster, client) = single().await;
     let server = S3Server::start().await.unwrap();
-    let store = protected(BackupStore::s3(server.config()).unwrap());
+    let store = protected(server.store());
     let store = store.with_programs(cluster.assets().etcd.parent().unwrap());
     let attachment = hcp_etcd::backup::Attachment::new(b"objects".to_vec(), Vec::new());
     store.take_with(PROD, &client, attachment).await.unwrap();

@@ -13,7 +13,7 @@ use super::*;
 async fn a_silent_request_is_sent_again() {
     let server = S3Server::start().await.unwrap();
     server.harm(|call| (call.number == 1).then_some(Before(Harm::Hang)));
-    let store = BackupStore::s3(server.config()).unwrap();
+    let store = server.store();
     assert_eq!(timeout(PATIENCE / 3, store.list(PROD)).await.unwrap().unwrap(), []);
 }
 
@@ -66,7 +66,7 @@ async fn a_scheduled_drill_folds_the_recording_and_is_remembered() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_recorder_reads_a_manifest_again_only_if_it_has_changed() {
     let ((_cluster, client), server) = (single().await, S3Server::start().await.unwrap());
-    let store = BackupStore::s3(server.config()).unwrap();
+    let store = server.store();
     store.take(PROD, &client).await.unwrap();
     let recorder = Running::of(Recorder::new(store, PROD, client).with_period(PERIOD / 3));
     recorder.caught_up().await;

@@ -1,0 +1,156 @@
+//! [`Presence`]: notices that a store in a directory is gone, as after an unmount.
+//!
+//! The first write creates the empty file `hcp.store-ID`. The id is in the name, so each user who can
+//! enter the directory can check it, and two writers who race both keep their file.
+
+use std::fs::{self, File};
+use std::hash::{BuildHasher as _, RandomState};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use tracing::warn;
+
+use super::BackupStore;
+use super::directory::restrict;
+use super::remembered::RememberedStore;
+use crate::backup::BackupError;
+
+const MARKER_PREFIX: &str = "hcp.store-";
+
+/// The sign by which a store is recognized.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum StoreSign {
+    /// The directory exists, and may be empty.
+    Directory,
+    /// The directory is not empty. Versions before 0.2.0 have written no marker.
+    AnyFile,
+    /// The directory has the marker with this name.
+    Marker(String),
+}
+
+/// The directory of a store, shared by all clones.
+pub(super) struct Presence {
+    root: PathBuf,
+    state: Mutex<PresenceState>,
+}
+
+struct PresenceState {
+    sign: StoreSign,
+    /// The place where the next write saves the sign for later processes.
+    unsaved: Option<RememberedStore>,
+}
+
+impl StoreSign {
+    /// Returns the sign for a store that has a file with this name.
+    pub(super) fn of_file(name: &str) -> Self {
+        match name.strip_prefix(MARKER_PREFIX) {
+            Some(id) if id.len() == 16 && u64::from_str_radix(id, 16).is_ok() => {
+                Self::Marker(name.to_owned())
+            }
+            _ => Self::AnyFile,
+        }
+    }
+
+    fn of_directory(root: &Path) -> Self {
+        let mut found = Self::Directory;
+        for entry in fs::read_dir(root).into_iter().flatten().flatten() {
+            found = Self::of_file(&entry.file_name().to_string_lossy());
+            if found != Self::AnyFile {
+                break;
+            }
+        }
+        found
+    }
+
+    pub(super) fn marker(&self) -> Option<&str> {
+        match self {
+            Self::Marker(name) => Some(name),
+            Self::Directory | Self::AnyFile => None,
+        }
+    }
+
+    /// Fails unless `root` has this sign.
+    pub(super) fn check(&self, root: &Path) -> Result<(), BackupError> {
+        let found = match self {
+            Self::Directory => root.try_exists(),
+            Self::AnyFile => fs::read_dir(root).map(|mut entries| entries.next().is_some()),
+            Self::Marker(name) => root.join(name).try_exists(),
+        };
+        match found {
+            Ok(true) => Ok(()),
+            // The request itself reports that.
+            Err(error) if error.kind() == io::ErrorKind::PermissionDenied => Ok(()),
+            Ok(false) | Err(_) => Err(BackupError::StoreGone {
+                path: root.to_owned(),
+                marker: self.marker().map(str::to_owned),
+            }),
+        }
+    }
+}
+
+impl Presence {
+    pub(super) fn new(root: PathBuf, remembered: Option<RememberedStore>) -> Self {
+        let state = PresenceState { sign: StoreSign::of_directory(&root), unsaved: remembered };
+        Self { root, state: Mutex::new(state) }
+    }
+
+    fn checked(&self) -> Result<MutexGuard<'_, PresenceState>, BackupError> {
+        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        state.sign.check(&self.root)?;
+        // Another process may have begun the store.
+        if state.sign.marker().is_none() {
+            match StoreSign::of_directory(&self.root) {
+                StoreSign::Directory => {}
+                found => state.sign = found,
+            }
+        }
+        Ok(state)
+    }
+
+    fn mark(&self) -> Result<(), BackupError> {
+        let mut state = self.checked()?;
+        // A user who can write only to the folder of one cluster still gets the weaker sign.
+        if state.sign.marker().is_none()
+            && let Ok(name) = self.create_marker()
+        {
+            state.sign = StoreSign::Marker(name);
+        }
+        if state.sign != StoreSign::Directory
+            && let Some(remembered) = state.unsaved.take()
+            && let Err(error) = remembered.save(&state.sign)
+        {
+            warn!(target: "hcp_etcd::unchecked", %error, "cannot remember the backup store in {}, \
+                so a later command will not notice if its volume is unmounted",
+                remembered.file().display());
+        }
+        Ok(())
+    }
+
+    fn create_marker(&self) -> io::Result<String> {
+        let name = format!("{MARKER_PREFIX}{:016x}", RandomState::new().hash_one(()));
+        let path = self.root.join(&name);
+        let marker = File::create_new(&path)?;
+        restrict(&path);
+        // A marker that a crash takes back would look like an unmount. Some file systems cannot sync.
+        let _ = marker.sync_all().and_then(|()| File::open(&self.root)?.sync_all());
+        Ok(name)
+    }
+}
+
+impl BackupStore {
+    /// Checks that a store in a directory is still there. Each listing and each write makes this
+    /// check by itself, so only a readiness probe needs to call it. Sends no request to a bucket.
+    ///
+    /// # Errors
+    /// [`BackupError::StoreGone`] until the directory is back.
+    pub async fn check_present(&self) -> Result<(), BackupError> {
+        let Some(presence) = self.presence.as_ref().map(Arc::clone) else { return Ok(()) };
+        self.blocking(move || presence.checked().map(drop)).await
+    }
+
+    /// Precedes each write. Fails if the store is gone, and gives a new store its marker.
+    pub(super) fn mark_directory(&self) -> Result<(), BackupError> {
+        self.presence.as_ref().map_or(Ok(()), |presence| presence.mark())
+    }
+}
