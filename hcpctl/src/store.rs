@@ -1,6 +1,7 @@
 //! The flags that choose a store.
 
 mod data;
+mod variables;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -10,12 +11,17 @@ use hcp::etcd::backup::{BackupStore, StoreConfig};
 use hcp::runtime::Config;
 
 pub(crate) use self::data::{find, find_or_fold, list_command};
-use crate::exit::Exit;
+pub(crate) use self::variables::{add_variables, variable};
+use crate::exit::Finding;
+use crate::hints::store::UNSIGNED;
 use crate::invocation::STORE_HEADING;
 use crate::output::note;
 
+const ABSENT_KEY: &str = "the signing key file that the configuration names is not on this machine";
+
 #[derive(clap::Args)]
 #[command(next_help_heading = STORE_HEADING)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(crate) struct Store {
     /// Read the backup store's settings from this configuration file of `serve`; the flags below override the file (or `HCP_CONFIG`)
     #[arg(long = "config", id = "config", value_name = "FILE")]
@@ -48,6 +54,15 @@ pub(crate) struct Store {
     /// Forbid unencrypted backups in this store from now on
     #[arg(long)]
     require_encryption: bool,
+    /// Allow unencrypted data in an empty bucket, and after encrypted backups (or `HCP_UNENCRYPTED=1`)
+    #[arg(long, conflicts_with = "require_encryption")]
+    unencrypted: bool,
+    /// Allow unsigned data after signed backups
+    #[arg(long)]
+    unsigned: bool,
+    /// Use the directory as a new store, although the store that was there is gone
+    #[arg(long = "new-store", id = "new_store")]
+    is_new: bool,
     /// Sign new backups with this private minisign key
     #[arg(long, value_name = "FILE")]
     signing_key_file: Option<PathBuf>,
@@ -69,7 +84,12 @@ impl Store {
 
     /// Opens the store for writing, and creates a missing directory.
     pub(crate) fn create(&self) -> Result<BackupStore> {
-        let config = self.to_write()?;
+        let mut config = self.config()?;
+        if self.take_absent_signing_key(&mut config) && !config.unsigned {
+            return Err(Finding::Refusal.because(format!(
+                "{ABSENT_KEY}\n  hint: to give the signing key, add --signing-key-file FILE\n  hint: {UNSIGNED}"
+            )));
+        }
         // An unmounted volume leaves an empty mount point.
         let is_empty = fs::read_dir(&config.url).is_ok_and(|mut entries| entries.next().is_none());
         let is_new = is_empty || is_missing_directory(&config);
@@ -86,7 +106,15 @@ impl Store {
 
     /// Opens a store that exists, for writing.
     pub(crate) fn open(&self) -> Result<BackupStore> {
-        existing(&self.to_write()?)
+        let mut config = self.config()?;
+        // The signing key may exist only in the pod of `serve`, and a restore must work without it.
+        if self.take_absent_signing_key(&mut config) {
+            note(format!(
+                "warning: {ABSENT_KEY}, so new backups cannot be signed; to sign them, add \
+                 --signing-key-file FILE"
+            ));
+        }
+        existing(&config)
     }
 
     /// Opens a store that exists. A reader need not have the files of the keys with which `serve` writes.
@@ -102,7 +130,7 @@ impl Store {
         let config = self.config()?;
         if config.recipients.is_empty() && config.recipients_file.is_none() {
             let problem = "--whole saves Secrets, so it needs --recipients-file FILE, or a --config with recipients";
-            return Err(Exit::Usage.because(problem));
+            return Err(Finding::Usage.because(problem));
         }
         Ok(())
     }
@@ -119,6 +147,10 @@ impl Store {
         config.compression |= self.compression;
         config.plain_snapshots |= self.plain_snapshots;
         config.require_encryption |= self.require_encryption;
+        config.unencrypted |= self.unencrypted;
+        config.unsigned |= self.unsigned;
+        config.new_store = self.is_new;
+        add_variables(&mut config)?;
         config.saved_keys.extend_from_slice(&self.saved_key);
         if self.recipients_file.is_some() {
             config.recipients.clear();
@@ -131,18 +163,10 @@ impl Store {
         Ok(config)
     }
 
-    /// The signing key may exist only in the pod of `serve`, and a restore must work without it.
-    fn to_write(&self) -> Result<StoreConfig> {
-        let mut config = self.config()?;
-        let is_missing = |file: &mut PathBuf| self.signing_key_file.is_none() && !file.exists();
-        if config.signing_key_file.take_if(is_missing).is_some() {
-            note(
-                "warning: the signing key file that the configuration names is not on this \
-                 machine, so new backups cannot be signed; to sign them, add --signing-key-file \
-                 FILE",
-            );
-        }
-        Ok(config)
+    /// Removes a signing key that only the configuration file names, and that is not on this machine.
+    fn take_absent_signing_key(&self, config: &mut StoreConfig) -> bool {
+        let is_absent = |file: &mut PathBuf| self.signing_key_file.is_none() && !file.exists();
+        config.signing_key_file.take_if(is_absent).is_some()
     }
 
     /// Returns the settings to which the flags are added.
@@ -156,7 +180,7 @@ impl Store {
             return Ok(StoreConfig::new(url));
         }
         let missing = || {
-            Exit::Usage.because(
+            Finding::Usage.because(
                 "name the store of the backups with --store or HCP_STORE, or with --config",
             )
         };
@@ -172,10 +196,6 @@ impl Store {
     }
 }
 
-pub(crate) fn variable(name: &str) -> Option<String> {
-    std::env::var_os(name).filter(|value| !value.is_empty())?.into_string().ok()
-}
-
 fn is_missing_directory(config: &StoreConfig) -> bool {
     let has_scheme = config.url.split('/').next().is_some_and(|first| first.contains(':'));
     !has_scheme && !Path::new(&config.url).is_dir()
@@ -185,7 +205,8 @@ fn existing(config: &StoreConfig) -> Result<BackupStore> {
     if is_missing_directory(config) {
         bail!(
             "there is no directory {:?}, which is given as the backup store; check the path in \
-            --store, in HCP_STORE, or in store.url of the configuration file",
+            --store, in HCP_STORE, or in store.url of the configuration file, and that its volume \
+            is mounted",
             config.url
         );
     }

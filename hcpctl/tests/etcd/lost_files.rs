@@ -1,7 +1,6 @@
 //! A backup store that has lost a manifest, or its whole directory.
 
 use std::fs::{self, File};
-use std::os::unix::fs::symlink;
 use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
@@ -11,7 +10,7 @@ use hcp::etcd::snapshot::inspect;
 use hcp_testkit::eventually;
 
 use super::histories::Host;
-use super::hosts::{PATIENCE, put};
+use super::hosts::{PATIENCE, Protect, printed, put};
 
 const NO_MANIFEST: &str = "has no manifest";
 /// Has no rules for periods, so a full hour between two backups changes no result.
@@ -68,13 +67,6 @@ fn make_old(host: &Host, name: &str) -> PathBuf {
     let written = file.metadata().unwrap().modified().unwrap();
     file.set_modified(written - Duration::from_hours(48)).unwrap();
     path
-}
-
-/// Replaces the cluster's folder in the store with another directory in one step, as a mount does.
-fn mount(host: &Host, directory: &str) {
-    fs::create_dir_all(host.hosts.path(directory)).unwrap();
-    symlink(host.hosts.path(directory), host.hosts.path("link")).unwrap();
-    fs::rename(host.hosts.path("link"), host.hosts.path("store/main")).unwrap();
 }
 
 /// Waits until the newest data in the store have this number of keys.
@@ -142,7 +134,7 @@ async fn an_encrypted_snapshot_is_saved_as_an_encrypted_backup() {
     host.hosts.run("backup take main ETCD --recipients-file recipients.txt --compression", 0);
     fs::remove_file(&stored_files(&host, "json")[0]).unwrap();
     let path = &stored_files(&host, "age")[0];
-    assert!(host.hosts.run("backup list main", 0).contains("decrypt the file with `age`"));
+    assert!(host.hosts.run("backup list main", 1).contains("decrypt the file with `age`"));
 
     run("age", &format!("-d -i key.txt -o decrypted {}", path.display()));
     let snapshot = path.file_name().unwrap().to_str().unwrap();
@@ -158,7 +150,7 @@ async fn pruning_keeps_a_snapshot_that_may_have_the_last_good_data() {
     let (mut host, snapshot) = lose_manifest(1).await;
     let path = make_old(&host, &snapshot);
     assert_eq!(host.start().await, 0);
-    assert!(host.take().contains("etcd has lost data"));
+    assert!(host.take_in_doubt().contains("etcd has lost data"));
     host.hosts.run(PRUNE, 0);
     assert!(path.exists());
     host.wipe();
@@ -216,26 +208,61 @@ async fn a_backup_says_that_it_begins_a_new_store() {
     assert!(host.take().contains(CREATED));
     assert!(!host.take().contains(CREATED));
     fs::rename(host.hosts.path("store"), host.hosts.path("unmounted")).unwrap();
-    assert!(host.take().contains(CREATED));
-    // An unmounted volume leaves its mount point behind.
-    fs::remove_dir_all(host.hosts.path("store/main")).unwrap();
-    assert!(host.take().contains(CREATED));
+    let refusal = host.hosts.run("backup take main ETCD", 3);
+    let flag = printed(&refusal, "has now, add ");
+    assert!(host.hosts.run(&format!("backup take main ETCD {flag}"), 0).contains(CREATED));
+    assert!(!host.take().contains(CREATED));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_protector_warns_of_an_unmounted_store_and_continues_when_it_is_back() {
+async fn a_service_is_not_ready_without_its_store_and_continues_when_it_is_back() {
+    for line in ["etcd protect main ETCD --no-drills", "backup record main ETCD"] {
+        let mut host = Host::with_keys(3).await;
+        let (store, volume) = (host.hosts.path("store"), host.hosts.path("volume"));
+        let mut command = host.hosts.command(&format!("{line} --period 200ms"));
+        // A running service needs no state directory.
+        command.env_remove("XDG_STATE_HOME");
+        let service = Protect::start(&mut host.hosts, command);
+        service.caught_up().await;
+
+        fs::rename(&store, &volume).unwrap();
+        fs::create_dir(&store).unwrap();
+        service.wait_for("/readyz", |answer| answer.contains("not recording")).await;
+        put(&mut host.etcd, 3..5).await;
+        let is_warned = async || service.log().contains("is gone").then_some(());
+        assert!(eventually("the error", PATIENCE, is_warned).await.is_ok(), "{}", service.log());
+        // An earlier version has begun a new store after twelve periods.
+        for _ in 0..20 {
+            tokio::time::sleep(Duration::from_millis(200)).await;
+            assert!(service.get("/readyz").contains("not recording"));
+        }
+
+        // This fails unless the mount point is still empty.
+        fs::rename(&volume, &store).unwrap();
+        service.wait_for("/readyz", |answer| answer.contains("200 OK")).await;
+        store_gets(&host, 5).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_command_without_the_keys_writes_into_an_encrypted_store() {
     let mut host = Host::with_keys(3).await;
-    fs::create_dir(host.hosts.path("store")).unwrap();
-    mount(&host, "volume");
-    let protect = host.protect().await;
+    fs::write(host.hosts.path("recipients.txt"), crate::stores::public_key()).unwrap();
+    host.hosts.run("backup take main ETCD --recipients-file recipients.txt", 0);
+    let files = || fs::read_dir(host.hosts.path("store/main")).unwrap().count();
+    let before = files();
+    for line in [
+        "backup take main ETCD",
+        "backup take other ETCD",
+        "backup record main ETCD",
+        "etcd protect main ETCD --no-drills",
+    ] {
+        let refusal = host.hosts.run(line, 1);
+        assert!(refusal.contains("add --recipients-file") && refusal.contains("add --unencrypted"));
+    }
+    assert_eq!(files(), before);
 
-    mount(&host, "mount-point");
-    put(&mut host.etcd, 3..5).await;
-    let is_warned = async || protect.log().contains("volume is still mounted").then_some(());
-    assert!(eventually("the hint", PATIENCE, is_warned).await.is_ok(), "{}", protect.log());
-    store_gets(&host, 5).await;
-
-    mount(&host, "volume");
-    put(&mut host.etcd, 5..7).await;
-    store_gets(&host, 7).await;
+    host.hosts.run("backup take main ETCD --unencrypted", 0);
+    host.take();
+    drop(host.protect().await);
 }

@@ -4,7 +4,7 @@ use hcp::etcd::backup::BackupStore;
 use hcp_testkit::{EtcdCluster, S3Server};
 
 use super::weed::Weed;
-use super::{IDENTITY, SIGNING, SNAPSHOT, Store, TRUSTED, snapshot};
+use super::{IDENTITY, SIGNING, SNAPSHOT, Store, TRUSTED, hinted_flags, snapshot};
 use crate::{ends, hcpctl, json};
 
 /// Runs each command on a folder. Returns the id of the backup that stays.
@@ -86,8 +86,40 @@ async fn each_part_of_a_backup_goes_over_a_slow_link_once() {
         hcp::etcd::Client::new(cluster.topology().clone(), cluster.patient_options().unwrap());
     let server = S3Server::start().await.unwrap();
     let (link, config) = server.behind_link(1_000_000).await.unwrap();
-    let backup = BackupStore::s3(&config).unwrap().take("a/b", &client.unwrap()).await.unwrap();
+    let backup = BackupStore::s3(&config)
+        .unwrap()
+        .allowing_unencrypted()
+        .take("a/b", &client.unwrap())
+        .await
+        .unwrap();
     assert!(link.uploaded() < backup.size + 1_000_000, "{} for {backup}", link.uploaded());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_first_backup_in_a_bucket_needs_a_choice() {
+    let (server, keys) = (S3Server::start().await.unwrap(), Store::empty());
+    let import = |name: &str, folder: &str| {
+        let endpoint = server.config().endpoint.as_ref().unwrap();
+        let mut command = hcpctl(&format!(
+            "backup import {name} {SNAPSHOT} --store s3://backups/{folder} --endpoint {endpoint}"
+        ));
+        command.env("AWS_ACCESS_KEY_ID", S3Server::KEY_ID).env("AWS_CA_BUNDLE", server.ca());
+        command.env("AWS_SECRET_ACCESS_KEY", S3Server::SECRET);
+        command
+    };
+    let refusal = ends(&mut import("main", "a"), 1).1;
+    assert_eq!(hinted_flags(&refusal), ["--recipients-file", "--unencrypted"]);
+    ends(import("main", "a").env("HCP_UNENCRYPTED", "false"), 1);
+    ends(import("main", "a").env("HCP_UNENCRYPTED", "perhaps"), 2);
+    assert_eq!(std::fs::read_dir(server.bucket()).unwrap().count(), 0);
+
+    ends(import("main", "a").arg("--unencrypted"), 0);
+    ends(import("main", "b").env("HCP_UNENCRYPTED", "1"), 0);
+    ends(import("main", "c").args(keys.recipients().split(' ')), 0);
+    for name in ["main", "other"] {
+        ends(&mut import(name, "a"), 0);
+        ends(&mut import(name, "c"), 1);
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -104,7 +136,7 @@ async fn a_presigned_url_without_tls_gets_a_warning() {
                 .env("AWS_SECRET_ACCESS_KEY", S3Server::SECRET);
             ends(command.env("AWS_CA_BUNDLE", server.ca()), 0).1
         };
-        run(&format!("import a/b {SNAPSHOT}"));
+        run(&format!("import a/b {SNAPSHOT} --unencrypted"));
         assert_eq!(run("export a/b - --presign 1h").contains("HyperShift rejects"), warns);
     }
 }

@@ -27,9 +27,12 @@ fn a_snapshot_goes_in_through_a_pipe_and_comes_out_the_same() {
     let piped = store.backup(&format!("export a/b - {IDENTITY}")).output().unwrap().stdout;
     assert!(fs::read(&file).unwrap() == piped && piped == snapshot(SNAPSHOT));
     assert!(
-        ends(store.backup("import a/b -").stdin(File::open("Cargo.toml").unwrap()), 3)
-            .1
-            .contains("standard input")
+        ends(
+            store.backup("import a/b - --unencrypted").stdin(File::open("Cargo.toml").unwrap()),
+            3
+        )
+        .1
+        .contains("standard input")
     );
 }
 
@@ -94,12 +97,20 @@ fn every_stored_name_works_in_every_command() {
             assert!(store.backup(&line).output().unwrap().status.success(), "{line}");
         }
         ends(&mut store.backup(&format!("import {name} {SNAPSHOT}")), 0);
-        ends(&mut store.backup(&format!("import unknown {SNAPSHOT}")), 2);
     }
 }
 
 #[test]
-fn the_file_of_serve_has_the_settings_and_a_weaker_write_is_announced() {
+fn an_import_begins_any_new_name_unless_it_lacks_a_known_namespace() {
+    let store = Store::empty();
+    for (name, code) in [("main", 0), ("a/b", 0), ("b", 2), ("a/main", 0), ("main", 0)] {
+        ends(&mut store.backup(&format!("import {name} {SNAPSHOT}")), code);
+    }
+    assert_eq!(ends(&mut store.backup("list"), 0).0, "a/b\na/main\nmain\n");
+}
+
+#[test]
+fn the_file_of_serve_has_the_settings_and_a_weaker_write_is_refused() {
     let store = Store::empty();
     let (file, key) = (store.directory.path().join("config.yaml"), SIGNING.split(' ').nth(1));
     let write = |key: Option<&str>| {
@@ -119,19 +130,19 @@ fn the_file_of_serve_has_the_settings_and_a_weaker_write_is_announced() {
 
     write(Some("/only/in/the/pod.key"));
     assert_eq!(ends(hcpctl("backup list a/b").env("HCP_CONFIG", &file), 0).1, "");
-    let err = ends(hcpctl(&import).env("HCP_CONFIG", &file), 0).1;
-    assert!(err.contains("UNSIGNED") && !err.contains("PLAIN"), "{err}");
+    let files = store.files();
+    let err = ends(hcpctl(&import).env("HCP_CONFIG", &file), 1).1;
+    assert_eq!(super::hinted_flags(&err), ["--signing-key-file", "--unsigned"]);
     let err = ends(&mut store.backup(&format!("import a/b {SNAPSHOT} {TRUSTED}")), 3).1;
-    assert!(
-        err.contains("will be PLAIN")
-            && err.contains("hint: to give the signing key, add --signing"),
-        "{err}"
-    );
-    assert!(
-        ends(&mut store.backup(&format!("import new/name {SNAPSHOT}")), 0)
-            .1
-            .contains("will be PLAIN")
-    );
+    assert_eq!(super::hinted_flags(&err), ["--signing-key-file"]);
+    for name in ["a/b", "new/name"] {
+        let err = ends(&mut store.backup(&format!("import {name} {SNAPSHOT}")), 1).1;
+        let flags = ["--recipients-file", "--signing-key-file", "--unencrypted", "--unsigned"];
+        assert_eq!(super::hinted_flags(&err), flags);
+    }
+    assert_eq!(store.files(), files);
+    ends(hcpctl(&import).arg("--unsigned").env("HCP_CONFIG", &file), 0);
+    ends(&mut store.backup(&format!("import a/b {SNAPSHOT} --unencrypted --unsigned")), 0);
     assert!(
         ends(hcpctl("doctor --try-store").env("HCP_CONFIG", &file), 3).0.contains("can be written")
     );

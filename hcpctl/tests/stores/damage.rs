@@ -36,8 +36,10 @@ fn no_command_succeeds_on_data_that_it_has_not_read_and_the_others_restore() {
         let is_signed = seed % 2 == 0;
         let (signing, trusted) = if is_signed { (SIGNING, TRUSTED) } else { ("", "") };
         let encodings = [String::new(), "--compression".to_owned(), store.recipients()];
-        let ids = FILES.map(|file| {
-            store.import(&format!("{file} {signing} {}", random.choice(&encodings).unwrap())).0
+        let ids = [0, 1, 2].map(|index| {
+            let (file, encoding) = (FILES[index], random.choice(&encodings).unwrap());
+            let time = format!("--time 2026-01-01T0{index}:00:00Z");
+            store.import(&format!("{file} {time} {signing} {encoding} --unencrypted")).0
         });
         let files = store.files();
         let (file, other) = (random.choice(&files).unwrap(), random.choice(&files).unwrap());

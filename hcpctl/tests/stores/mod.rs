@@ -7,6 +7,7 @@ mod commands;
 mod damage;
 #[cfg(target_os = "linux")]
 mod kills;
+mod presence;
 mod recorded;
 #[cfg(target_os = "linux")]
 mod soak;
@@ -93,6 +94,12 @@ pub(crate) fn public_key() -> String {
     shown.split(['[', ']']).nth(1).unwrap().to_owned()
 }
 
+/// Returns the flag that each hint of a refusal adds.
+fn hinted_flags(refusal: &str) -> Vec<&str> {
+    let hints = refusal.lines().filter(|line| line.starts_with("  hint: "));
+    hints.map(|hint| hint.split(", add ").nth(1).unwrap().split(' ').next().unwrap()).collect()
+}
+
 fn stem(id: &str) -> &str {
     id.split('-').next().unwrap()
 }
@@ -163,6 +170,27 @@ fn imports_without_a_time_are_listed_with_the_last_one_first() {
 }
 
 #[test]
+fn imports_without_a_time_are_listed_by_revision_after_the_newest_backup() {
+    let set_revision = |store: &Store, id: &str, revision: u64| {
+        edit(&store.file(id, false), |json| json["revision"] = json!(revision));
+    };
+    let dated = Store::new();
+    for (id, revision) in dated.ids.iter().zip([100, 200, 300]) {
+        set_revision(&dated, id, revision);
+    }
+    let rows: [(Store, &[u64]); 2] =
+        [(Store::empty(), &[400, 150, 50]), (dated, &[300, 400, 200, 150, 100, 50])];
+    for (store, expected) in rows {
+        for revision in [150, 400, 50] {
+            set_revision(&store, &store.import(SNAPSHOT).0, revision);
+        }
+        let list = json(&mut store.backup("list a/b"), 0);
+        let revisions = list.as_array().unwrap().iter().map(|backup| backup["revision"].as_u64());
+        assert_eq!(revisions.flatten().collect::<Vec<_>>(), expected);
+    }
+}
+
+#[test]
 fn a_check_that_has_nothing_to_check_fails() {
     let store = Store::empty();
     let mut database = fs::read(Path::new("..").join(SNAPSHOT)).unwrap();
@@ -197,10 +225,12 @@ fn a_store_that_requires_encryption_refuses_a_command_without_its_settings() {
     let import = |flags: &str| store.backup(format!("import a/b {SNAPSHOT} {flags}").trim_end());
     ends(&mut import(&format!("--require-encryption {}", store.recipients())), 0);
     let files = store.files();
-    for flags in [String::new(), format!("--plain-snapshots {}", store.recipients())] {
-        assert!(ends(&mut import(&flags), 3).1.contains("requires encryption"));
+    for flags in ["", "--unencrypted", &format!("--plain-snapshots {}", store.recipients())] {
+        let refusal = ends(&mut import(flags), 1).1;
+        assert!(refusal.contains("requires encryption"), "{refusal}");
+        assert_eq!(hinted_flags(&refusal), ["--recipients-file"]);
     }
     assert_eq!(store.files(), files);
     fs::remove_file(store.directory.path().join("hcp.require-encryption")).unwrap();
-    ends(&mut import(""), 0);
+    ends(&mut import("--unencrypted"), 0);
 }

@@ -55,12 +55,11 @@ fn the_frozen_recording_gives_each_moment() {
     assert_eq!((&folded["revision"], &folded["folded"]["proved_revision"]), (&7.into(), &6.into()));
     assert!(folded["file"].as_str().unwrap().contains(".age"), "{folded}");
     ends(&mut run("verify clusters/prod"), 0);
-    assert!(
-        ends(&mut run("get clusters/prod cm/web -n shop"), 0)
-            .1
-            .contains("recorded later writes, up to revision 7")
-    );
-    assert_eq!(json(&mut run("get clusters/prod cm/web -n shop"), 0)["data"]["a"], "1");
+    // The default has the recorded deletion.
+    assert!(ends(&mut run("get clusters/prod cm/web -n shop"), 3).1.contains("revision 7"));
+    let base = folded["folded"]["base"].as_str().unwrap();
+    let get_base = format!("get clusters/prod cm/web -n shop --backup {base}");
+    assert_eq!(json(&mut run(&get_base), 0)["data"]["a"], "1");
 }
 
 #[test]
@@ -70,11 +69,12 @@ fn a_damaged_segment_is_named_with_the_last_good_revision() {
     cut(&last);
     let name = last.file_name().unwrap().to_str().unwrap();
     let run = |line: &str| store.backup(&format!("{line} {IDENTITY}"));
-    let error = ends(&mut run("fold clusters/prod --at latest"), 3).1;
+    let error = ends(&mut run("fold clusters/prod --at latest --unsigned"), 3).1;
     assert!(error.contains(name) && error.contains("last good revision is 6"), "{error}");
     assert!(ends(&mut run("history clusters/prod"), 1).1.contains(name));
     assert!(ends(&mut run("verify clusters/prod"), 1).0.contains(name));
-    ends(&mut run("fold clusters/prod --at 6"), 0);
+    ends(&mut run("fold clusters/prod --at 6"), 1);
+    ends(&mut run("fold clusters/prod --at 6 --unsigned"), 0);
 }
 
 #[test]
@@ -87,7 +87,7 @@ fn a_renamed_segment_is_named_and_keeps_latest_from_meaning_an_earlier_moment() 
         let (output, notes) = ends(&mut run(&format!("{command} clusters/prod")), 1);
         assert!((output + &notes).contains(".old does not have a valid file name"), "{command}");
     }
-    let error = ends(&mut run("fold clusters/prod --at latest"), 3).1;
+    let error = ends(&mut run("fold clusters/prod --at latest --unsigned"), 3).1;
     assert!(error.contains(".old") && error.contains("last good revision is 6"), "{error}");
 }
 
@@ -144,7 +144,9 @@ fn a_moment_is_drilled() {
 fn the_printed_time_of_a_fold_selects_the_same_revision() {
     let store = Store::empty();
     copy(FROZEN.as_ref(), store.directory.path());
-    let fold = |moment: &str| store.backup(&format!("fold clusters/prod --at {moment} {IDENTITY}"));
+    let fold = |moment: &str| {
+        store.backup(&format!("fold clusters/prod --at {moment} {IDENTITY} {SIGNING}"))
+    };
     for revision in 4..=6 {
         let printed = ends(&mut fold(&revision.to_string()), 0).0;
         let (time, _) = printed.split_once(" at ").unwrap().1.split_once(": ").unwrap();

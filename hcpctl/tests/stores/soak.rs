@@ -249,7 +249,7 @@ async fn open(port: u16) -> BackupStore {
     // It has the same access key, and a configuration of TLS.
     let mut config = S3Server::start().await.unwrap().config().clone();
     (config.bucket, config.endpoint) = ("plain".into(), Some(format!("http://127.0.0.1:{port}")));
-    BackupStore::s3(&config).unwrap().with_compression()
+    BackupStore::s3(&config).unwrap().allowing_unencrypted().with_compression()
 }
 
 async fn judge(

@@ -89,6 +89,7 @@ impl Site {
             .args(["-ec", &format!("PATH=$0:$PATH\n{script}")])
             .arg(test.ancestors().nth(2).unwrap());
         shell.current_dir(&self.dir).env("HCP_STORE", self.dir.path().join("store"));
+        shell.env("XDG_STATE_HOME", self.dir.path().join("state"));
         let ended = tokio::task::block_in_place(|| shell.output().unwrap());
         let output = String::from_utf8([ended.stderr, ended.stdout].concat()).unwrap();
         println!("$ {script}\n{output}");

@@ -30,6 +30,7 @@ impl User {
         let built = env::current_exe().unwrap().ancestors().nth(2).unwrap().join("hcpctl");
         let mut command = Command::new(env::var_os(variable).unwrap_or_else(|| built.into()));
         command.args(line.split_whitespace()).env("HCP_STORE", self.0.path());
+        command.env("XDG_STATE_HOME", self.0.path().join(".state"));
         command
     }
 
