@@ -12,4 +12,4 @@ components:
 images:
   - {name: localhost/hcpctl, newName: registry.example.com/hcpctl, newTag: latest}
 configMapGenerator:
-  - {name: hcp, behavior: replace, files: [config.yaml]}
+  - {name: hcp, behavior: replace, files: [config.yaml, recipients.txt]}

@@ -1,4 +1,7 @@
 # Protects the etcd of one StatefulSet. Edit the lines with EDIT, and apply this in its namespace.
+# The pod waits for the keys of its backups. Create them there, and keep key.txt outside the cluster too:
+#   age-keygen -o key.txt && age-keygen -y key.txt > recipients.txt
+#   kubectl create secret generic hcp-keys --from-file key.txt --from-file recipients.txt
 apiVersion: v1
 kind: ServiceAccount
 metadata: {name: hcp-protect}
@@ -41,7 +44,9 @@ spec:
         - name: hcp-protect
           # EDIT: no image is published. Build the Containerfile with --target drills.
           image: localhost/hcpctl
-          command: [hcpctl, etcd, protect, main, --listen, "0.0.0.0:8080", --compression]
+          # Only drills need --identity-file. To store all data unencrypted, replace both files by --unencrypted, and remove the volume `keys`.
+          command: [hcpctl, etcd, protect, main, --listen, "0.0.0.0:8080", --compression,
+                    --recipients-file, /etc/hcp-keys/recipients.txt, --identity-file, /etc/hcp-keys/key.txt]
           # EDIT: the StatefulSet and its certificates.
           args: [--statefulset, $(NAMESPACE)/kamaji-etcd, --tls-secret, kamaji-etcd-root-client-certs, --tls-ca, kamaji-etcd-certs]
           env:
@@ -67,8 +72,8 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
-          volumeMounts: [{name: scratch, mountPath: /tmp}]
-      volumes: [{name: scratch, emptyDir: {}}]
+          volumeMounts: [{name: scratch, mountPath: /tmp}, {name: keys, mountPath: /etc/hcp-keys, readOnly: true}]
+      volumes: [{name: scratch, emptyDir: {}}, {name: keys, secret: {secretName: hcp-keys}}]
 ---
 apiVersion: v1
 kind: Service
