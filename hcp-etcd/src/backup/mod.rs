@@ -2,20 +2,21 @@
 //!
 //! ```no_run
 //! use hcp_etcd::Client;
-//! use hcp_etcd::backup::{BackupStore, S3Config};
+//! use hcp_etcd::backup::{BackupStore, DataChoice, S3Config};
 //! use hcp_etcd::snapshot::RestoreMember;
 //!
 //! # async fn example(client: Client, members: Vec<RestoreMember>) -> Result<(), Box<dyn std::error::Error>> {
 //! let mut config = S3Config::new("etcd-backups", "eu-central-1");
 //! config.kms_key = Some("arn:aws:kms:eu-central-1:123456789012:key/etcd".into());
-//! let store = BackupStore::s3(&config)?; // or BackupStore::directory("/backups")
+//! // A new bucket needs `with_recipients` or `allowing_unencrypted`. A directory needs neither.
+//! let store = BackupStore::s3(&config)?.allowing_unencrypted();
 //!
 //! let backup = store.take("clusters/prod", &client).await?;
 //! println!("{backup}");
 //!
-//! let listing = store.listing("clusters/prod").await?;
-//! let newest = listing.newest()?.ok_or("the cluster has no backup")?;
-//! store.restore(newest, &members).await?; // all members, one new cluster
+//! // The newest good data, with the recorded changes. Fails if they are in doubt.
+//! let chosen = store.choose("clusters/prod", &DataChoice::default()).await?;
+//! chosen.store.restore(&chosen.backup, &members).await?; // all members, one new cluster
 //! # Ok(())
 //! # }
 //! ```
@@ -51,7 +52,7 @@
 //!
 //! 1. Call [`hands_off`](crate::recovery::hands_off) with a reason, so that no monitor acts.
 //! 2. Stop all members, and call [`BackupStore::restore`].
-//! 3. Start all members with the names and peer URLs that you gave, and disarm alarms.
+//! 3. Start all members with the names and peer URLs that you gave.
 //! 4. Call [`Executor::accept_cluster`](crate::recovery::Executor::accept_cluster) until it succeeds: the cluster needs its
 //!    quorum first.
 //! 5. Call `hands_off` with `None`. Delete the old data when the cluster serves.
@@ -80,8 +81,9 @@ pub use clouds::s3::S3Config;
 pub use formats::ancestry::MassDeletion;
 pub use formats::attachment::Attachment;
 pub use formats::changes::{ChangeKind, Changes, RecordedChange};
+pub use formats::choice::DataChoice;
 pub use formats::error::BackupError;
-pub use formats::findings::{Checked, StoreTrial, Unchecked, Weakening};
+pub use formats::findings::{Checked, StoreTrial, Unchecked};
 pub use formats::imported::{Archive, ImportOptions, ImportProblem, Imported, ImportedKind};
 #[cfg(feature = "age")]
 pub use formats::keys::{Identities, Recipients};
@@ -90,6 +92,7 @@ pub use formats::loss::{EarlierDeletion, Loss};
 pub use formats::manifest::Backup;
 pub use formats::moment::{Folded, Moment, Recorded, SegmentCheck, Span, UnprovedSeam, Unusable};
 pub use formats::orphan::OrphanSnapshot;
+pub use formats::protection::MissingProtection;
 pub use formats::refusal::{RestoreRefusal, Survivor};
 pub use formats::run::{DataPlace, FoldRecipe};
 #[cfg(feature = "signatures")]
@@ -106,7 +109,7 @@ pub use store::drill::Drill;
 pub use store::gcs::GcsConfig;
 pub use store::scratch::Scratch;
 pub use store::verification::Verification;
-pub use store::{BackupStore, Chosen, DataChoice, LocalFold};
+pub use store::{BackupStore, Chosen, LocalFold};
 pub use tasks::continuous::{Recorder, Recording};
 pub use tasks::drills::{DrillState, Drills};
 #[cfg(feature = "metrics")]

@@ -12,7 +12,7 @@ mod world;
 use std::collections::BTreeMap;
 use std::num::NonZero;
 
-use hcp_testkit::days::{Day, FIRST_HOST_SEED, Report, in_parallel, shrink};
+use hcp_testkit::days::{Day, FIRST_HOST_SEED, FIRST_STATUS_SEED, Report, in_parallel, shrink};
 use hcp_testkit::repeats;
 
 use self::world::SimulatedWorld;
@@ -25,6 +25,7 @@ const PAST_FAILURES: &[u64] = &[
     310, 345, 449, 516, 776, 1033, 1305, 1503, 1561, 2059, 2362, 2580, 2697, 2976, 4833, 5558,
     7045, 11151, 11522, 20670, 100_155, 303_927, 403_525, 623_884, 647_068, 1_000_047, 1_000_096,
     1_002_142, 1_003_789, 2_002_691, 6_000_555, 7_000_637, 7_003_513, 7_004_442, 8_102_332,
+    10_000_031, 10_000_037, 10_000_060, 10_000_071, 10_000_086, 10_000_128,
 ];
 
 fn play(day: &Day) -> Report {
@@ -38,7 +39,8 @@ fn variable(name: &str) -> Option<u64> {
 #[test]
 fn generated_days_keep_the_invariants() {
     let count = variable("HCP_DAYS_COUNT").unwrap_or_else(|| repeats(150, 5000));
-    let firsts = variable("HCP_DAYS_FIRST").map_or_else(|| vec![1, FIRST_HOST_SEED], |it| vec![it]);
+    let firsts = variable("HCP_DAYS_FIRST")
+        .map_or_else(|| vec![1, FIRST_HOST_SEED, FIRST_STATUS_SEED], |it| vec![it]);
     check(&firsts.into_iter().flat_map(|first| first..first + count).collect::<Vec<_>>());
 }
 

@@ -112,7 +112,7 @@ pub struct SetRestore {
 pub struct SetRestored {
     /// The revision at which the cluster has started.
     pub revision: u64,
-    /// The final check. The cluster has the alarms of the backup.
+    /// The final check. An etcd newer than 3.7 has the alarms of the backup.
     pub diagnosis: Diagnosis,
     /// `true` if an earlier process had given the members their data, so that this run has loaded none.
     pub is_repeated: bool,
@@ -246,7 +246,7 @@ impl SetRestore {
             answers.first().map_or(0, |(member, _)| member.revision).max(source.backup.revision);
         let is_resumed = resumed.is_some();
         silent.retain(|_| !is_resumed);
-        let mut review = Box::pin(Review::new(store, request, &source, held)).await?;
+        let mut review = Box::pin(Review::new(store, request, &source, held)).await;
         if !is_resumed {
             review.check_imports().await?;
             check_members(&mut review, etcd, store, request, &answers).await?;

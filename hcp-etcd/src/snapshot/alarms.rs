@@ -1,15 +1,18 @@
-//! The entries of bucket `alarm`. A restore keeps them.
+//! The entries of bucket `alarm`. They name members of the old cluster, so a restore leaves them out.
 
-use std::fs::File;
+use std::fs::{self, File};
 use std::path::Path;
 
 use crate::health::{Alarm, AlarmKind};
 use crate::topology::MemberId;
 
-use super::bucket::Leaves;
+use super::bucket::{Leaves, buckets, each_row};
+use super::builder::Builder;
 use super::error::{Fault, SnapshotError};
 use super::key::varint;
 use super::open;
+
+pub(super) const ALARMS: &[u8] = b"alarm";
 
 /// Returns the alarms in a snapshot or database.
 pub(crate) fn alarms(path: &Path) -> Result<Vec<Alarm>, SnapshotError> {
@@ -17,8 +20,27 @@ pub(crate) fn alarms(path: &Path) -> Result<Vec<Alarm>, SnapshotError> {
     read(&file, length).map_err(|fault| fault.in_file(path))
 }
 
+/// Writes a database that `etcdutl` has made again, without its alarms.
+pub(super) fn remove_alarms(path: &Path) -> Result<(), SnapshotError> {
+    let (file, length) = open(path)?;
+    let rewrite = || {
+        fs::remove_file(path)?;
+        let output = File::create_new(path)?;
+        let mut builder = Builder::new(&output)?;
+        for name in buckets(&file, length)? {
+            if name != ALARMS {
+                each_row(&file, length, &name, |name, row| Ok(builder.add(name, row)?))?;
+            }
+            builder.end_bucket(&name)?;
+        }
+        builder.finish()?;
+        Ok(())
+    };
+    rewrite().map_err(|fault: Fault| fault.in_file(path))
+}
+
 fn read(file: &File, length: u64) -> Result<Vec<Alarm>, Fault> {
-    let (mut alarms, mut leaves) = (Vec::new(), Leaves::open(file, length, b"alarm")?);
+    let (mut alarms, mut leaves) = (Vec::new(), Leaves::open(file, length, ALARMS)?);
     while let Some(mut leaf) = leaves.next()? {
         while leaf.next_element(file)?.is_some() {
             alarms.push(parse(leaf.key()));

@@ -15,7 +15,6 @@
 //! All functions block, so call them outside async threads. They need little memory: some buffers of up to 128 KiB, one
 //! bit for each page of the database, and about 50 bytes for each key.
 
-#[cfg(feature = "backup")]
 mod alarms;
 mod bolt;
 mod bucket;
@@ -73,7 +72,7 @@ pub use self::writer::SnapshotWriter;
 #[cfg(feature = "grpc")]
 pub(crate) use self::incoming::Incoming;
 #[cfg(feature = "backup")]
-pub(crate) use self::{alarms::alarms, digest::Hasher, restore::is_restored};
+pub(crate) use self::{digest::Hasher, restore::is_restored};
 
 use self::source::ReadAt;
 

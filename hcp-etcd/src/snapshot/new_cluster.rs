@@ -1,6 +1,7 @@
 //! [`NewCluster`]: the files with which the members of a restored cluster start.
 //!
-//! The files have the contents that `etcdutl snapshot restore --bump-revision --mark-compacted` writes.
+//! The files have the contents that `etcdutl snapshot restore --bump-revision --mark-compacted` writes,
+//! but no alarms.
 
 mod database;
 mod raft;

@@ -15,11 +15,13 @@ use jiff::Timestamp;
 #[cfg(feature = "backup")]
 pub(crate) use self::checks::check;
 use self::goal::Goal;
+use super::alarms::alarms;
 use super::data_dir::{MEMBER, OLD, PREPARED, free_old_name};
 use super::restore_error::{RestoreError, failed};
 use super::restore_member::RestoreMember;
 use crate::clock::{Clock, SystemClock};
 use crate::counted::counted;
+use crate::health::Alarm;
 use crate::topology::MemberName;
 
 use super::compare::latest_revision;
@@ -61,6 +63,8 @@ pub struct RestoreOptions {
     pub(crate) wal_dir: Option<PathBuf>,
     /// Allows a minority of the old members.
     pub(crate) others_are_gone: bool,
+    /// The members that are proved to be learners, and so do not count for a majority.
+    pub(crate) learners: Vec<String>,
     /// Marks the new cluster as a copy.
     pub(crate) is_copy: bool,
     /// A revision that the new cluster must exceed, although the revision for the time does not.
@@ -82,6 +86,8 @@ pub struct Restored {
     pub revision: u64,
     /// The old data of the members, including those from earlier restores. Delete them when the new cluster serves.
     pub old_data: Vec<PathBuf>,
+    /// The alarms of the snapshot, which the new cluster does not have.
+    pub alarms: Vec<Alarm>,
 }
 
 /// Makes a new cluster from a snapshot: writes the data directories of **all** its members.
@@ -97,7 +103,7 @@ pub struct Restored {
 /// This function needs space for another copy of the database on every volume, and `etcdutl` for an etcd newer than 3.7.
 /// If the database is large, it blocks the thread for minutes.
 ///
-/// The new cluster has the alarms of the snapshot, so disarm them. A `Monitor` reports lost history until you call
+/// The alarms of the snapshot are left out. A `Monitor` reports lost history until you call
 /// `Executor::accept_cluster`.
 ///
 /// # Errors
@@ -136,7 +142,7 @@ pub fn raised_revision(latest: u64, now: Timestamp) -> u64 {
 }
 
 /// Returns the time at which [`raised_revision`] reaches this revision.
-#[cfg(all(feature = "backup", feature = "kube"))]
+#[cfg(feature = "backup")]
 pub(crate) fn time_of_revision(revision: u64) -> Option<Timestamp> {
     Timestamp::from_millisecond((revision / WRITES).try_into().ok()?).ok()
 }
@@ -228,7 +234,20 @@ pub(crate) fn restore_verified(
     }
     let began = options.began.unwrap_or_else(|| SystemClock.now());
     let revision = first_revision(latest, began, options.is_copy);
-    let mut goal = Goal { snapshot, members, token: &token, revision, etcdutl, database: None };
+    let alarms = alarms(&snapshot.path)?;
+    let has_alarms = !alarms.is_empty();
+    // Version 0.1.5 keeps the alarms. A member that it restores would refuse the writes that the
+    // other members apply, so that member must not join.
+    let of_cluster = if has_alarms { format!("{token}-disarmed") } else { token.clone() };
+    let mut goal = Goal {
+        snapshot,
+        members,
+        token: &of_cluster,
+        revision,
+        etcdutl,
+        has_alarms,
+        database: None,
+    };
     for place in &places {
         if restored_by(&place.member.data_dir).as_ref() == Some(&token)
             && place.latest_revision()? > revision
@@ -268,7 +287,7 @@ pub(crate) fn restore_verified(
         old_data.extend(place.entries(OLD)?);
     }
     let members = here.iter().map(|member| member.name.clone()).collect();
-    Ok(Restored { members, revision: goal.revision, snapshot: goal.snapshot, old_data })
+    Ok(Restored { members, revision: goal.revision, snapshot: goal.snapshot, old_data, alarms })
 }
 
 /// A member's data directory, locked against other restores.
@@ -454,6 +473,7 @@ impl Default for RestoreOptions {
             owner: None,
             wal_dir: None,
             others_are_gone: false,
+            learners: Vec::new(),
             is_copy: false,
             above: None,
             process_group: None,
@@ -463,7 +483,7 @@ impl Default for RestoreOptions {
 
 impl fmt::Display for Restored {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { snapshot, members, revision, old_data } = self;
+        let Self { snapshot, members, revision, old_data, .. } = self;
         let (count, keys) = (counted(members.len(), "member"), counted(snapshot.keys, "key"));
         write!(f, "{count} at revision {revision} in a new cluster, with {keys}")?;
         for (index, path) in old_data.iter().enumerate() {

@@ -17,6 +17,9 @@ pub(in crate::backup) struct Ancestry {
     pub(in crate::backup) fork: Option<Fork>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(in crate::backup) decline: Option<Decline>,
+    /// The start of a restore onto other addresses, after which this cluster should have stayed off.
+    #[serde(default, rename = "outlives_1", skip_serializing_if = "Option::is_none")]
+    pub(in crate::backup) outlives: Option<Timestamp>,
 }
 
 /// A series of deletions that may become a mass deletion. A backup may be taken in the middle of a mass deletion.

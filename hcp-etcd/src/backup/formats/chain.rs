@@ -52,6 +52,10 @@ impl ChainId {
         self.owner.split('-').next()?.parse().ok()
     }
 
+    pub(in crate::backup) fn is_of_openshift(&self, id: &str) -> bool {
+        self.owner.split_once('-').is_some_and(|(_, own)| own == id)
+    }
+
     pub(in crate::backup) fn name(&self) -> String {
         format!("{}-{}", stem(self.began), self.owner)
     }

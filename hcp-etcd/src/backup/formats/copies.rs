@@ -34,6 +34,12 @@ pub(in crate::backup) struct ChosenClusters {
     /// The starts of the restores that have gone to other addresses while the last chosen cluster ran.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(in crate::backup) restores_of_rivals: Vec<Timestamp>,
+    /// The time of the newest backup at the last decision, which says nothing about a later cluster.
+    #[serde(default, rename = "until_1", skip_serializing_if = "Option::is_none")]
+    pub(in crate::backup) until: Option<Timestamp>,
+    /// The clusters that have outlived a move, and that a person has not chosen.
+    #[serde(default, rename = "retired_1", skip_serializing_if = "Vec::is_empty")]
+    pub(in crate::backup) retired: Vec<ClusterId>,
     /// The path of the record, if it exists and cannot be read.
     #[serde(skip)]
     pub(in crate::backup) unreadable: Option<String>,
@@ -46,13 +52,16 @@ pub(in crate::backup) enum CopyReason {
     Undecided,
     /// The restore has marked the cluster.
     Declared,
+    /// A restore has moved etcd to other addresses, and this old cluster has gone on.
+    Retired,
     /// A person has chosen the other cluster.
     Rejected,
 }
 
 impl Backup {
     /// Returns `true` if a listing has found that this backup is of a copy: a second etcd that runs
-    /// beside the original, and is backed up under the same name. No default chooses such a backup.
+    /// beside the original, or an old etcd that has gone on after a restore onto other addresses.
+    /// Both are backed up under the name of the production. No default chooses such a backup.
     /// [`BackupStore::accept_branch`](crate::backup::BackupStore::accept_branch) changes that.
     #[must_use]
     pub const fn is_of_copy(&self) -> bool {
@@ -83,6 +92,8 @@ impl ChosenClusters {
     pub(in crate::backup) fn choose(&mut self, cluster: ClusterId) {
         self.clusters.retain(|other| *other != cluster);
         self.clusters.insert(0, cluster);
+        self.retired.retain(|other| *other != cluster);
+        self.until = None;
     }
 }
 
@@ -95,6 +106,7 @@ impl CopyPair {
         chosen: &ChosenClusters,
     ) -> Option<CopyReason> {
         let winner = chosen.clusters.iter().find(|id| [self.original, self.copy].contains(id));
+        let winner = winner.filter(|_| chosen.until.is_none_or(|until| self.since <= until));
         if winner == Some(&self.copy) {
             // The earlier backups of the original are the past of both clusters.
             return (cluster == self.original && time > self.since).then_some(CopyReason::Rejected);

@@ -10,10 +10,12 @@ use crate::recovery::{ApiError, ApiErrorKind};
 use crate::snapshot::RestoreError;
 use crate::transient;
 
+use super::ancestry::MassDeletion;
 use super::distrust::{can_pass, is_shut_out};
 use super::imported::ImportProblem;
 use super::listing::{Flaw, Flawed};
 use super::loss::Loss;
+use super::protection::MissingProtection;
 use super::refusal::RestoreRefusal;
 
 // `BackupError::Store` cannot get another field, so the end of its reason has the kind of failure.
@@ -236,19 +238,37 @@ pub enum BackupError {
         /// The folder of that recording.
         folder: String,
     },
-    /// The store requires encryption, and the data would be plain.
+    /// The data would lack encryption or a signature. Give the store its keys, or call
+    /// [`allowing_unencrypted`](crate::backup::BackupStore::allowing_unencrypted) or
+    /// [`allowing_unsigned`](crate::backup::BackupStore::allowing_unsigned).
+    #[error("nothing was stored: {}", .0.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))]
+    Unprotected(Vec<MissingProtection>),
+    /// A directory no longer has the store that was there, as after an unmount.
     #[error(
-        "the store requires encryption, so nothing was written; configure age recipients (public \
-         keys), and do not ask for unencrypted snapshots"
+        "the backup store in {} is gone: {}; mount its volume",
+        path.display(),
+        marker.as_ref().map_or_else(|| "the directory is missing or empty".to_owned(), |name| format!("its file {name} is missing"))
     )]
     #[non_exhaustive]
-    EncryptionRequired,
+    StoreGone {
+        /// The directory.
+        path: PathBuf,
+        /// The file by which the store is recognized, if it has one.
+        marker: Option<String>,
+    },
     /// The newest data in the store are from after a loss, so the caller must choose the data.
     #[error(
         "{0}; choose a backup or a point in time from before the loss as this command's input, or \
          accept the loss to use the newest data anyway; neither choice by itself changes the live etcd"
     )]
     DataLost(Box<Loss>),
+    /// The newest data in the store lack most keys, so the caller must choose the data.
+    #[error(
+        "the newest data lack most of the {} keys, which a mass deletion removed after revision {}; \
+         choose the moment `last-good`, or accept the deletion",
+        .0.keys, .0.revision
+    )]
+    MassDeletion(Box<MassDeletion>),
     /// A restore does not begin, or cannot go on with these arguments.
     #[error(transparent)]
     Refused(Box<RestoreRefusal>),
@@ -308,6 +328,7 @@ impl BackupError {
             Self::Snapshot(error) => error.kind != ApiErrorKind::Fatal && !error.is_forbidden(),
             Self::Untrusted { reason, .. } => can_pass(reason),
             Self::Restore(error) => error.is_retryable(),
+            Self::StoreGone { .. } => true,
             Self::File { source, .. }
             | Self::Output { source, .. }
             | Self::Import { problem: ImportProblem::Unreadable(source), .. } => {
@@ -322,6 +343,7 @@ impl BackupError {
             | Self::NewerFormat { .. }
             | Self::NewestInDoubt(_)
             | Self::DataLost(_)
+            | Self::MassDeletion(_)
             | Self::Refused(_)
             | Self::Signature { .. }
             | Self::NotRecorded { .. }
@@ -329,7 +351,7 @@ impl BackupError {
             | Self::RepeatedTime { .. }
             | Self::TwoClusters { .. }
             | Self::NameInUse { .. }
-            | Self::EncryptionRequired
+            | Self::Unprotected(_)
             | Self::Key { .. }
             | Self::Import { .. } => false,
         }
@@ -340,7 +362,7 @@ impl BackupError {
     #[must_use]
     pub fn is_fatal(&self) -> bool {
         match self {
-            Self::Config(_) | Self::EncryptionRequired | Self::NameInUse { .. } => true,
+            Self::Config(_) | Self::Unprotected(_) | Self::NameInUse { .. } => true,
             Self::Store { .. } => !self.is_retryable(),
             Self::Untrusted { reason, .. } => is_shut_out(reason),
             Self::File { source, .. } => matches!(
@@ -358,13 +380,15 @@ impl BackupError {
     #[must_use]
     pub fn needs_recipients(&self) -> bool {
         matches!(self, Self::Config(problem) if problem.starts_with(NO_RECIPIENTS))
-            || matches!(self, Self::EncryptionRequired)
+            || matches!(self, Self::Unprotected(missing) if missing != &[MissingProtection::Signature])
     }
 
-    /// Returns `true` if nothing was written, because the store has trusted keys but none of their signing keys.
+    /// Returns `true` if nothing was written, because the store needs a signing key: its backups are
+    /// signed, or it has trusted keys.
     #[must_use]
     pub fn needs_signing_key(&self) -> bool {
         matches!(self, Self::Config(problem) if problem.starts_with(NO_SIGNING_KEY))
+            || matches!(self, Self::Unprotected(missing) if missing.contains(&MissingProtection::Signature))
     }
 
     /// Returns `true` if `etcd` or `etcdutl` cannot be started. Name their directory with

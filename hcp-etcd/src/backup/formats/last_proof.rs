@@ -1,10 +1,11 @@
-//! [`LastProof`]: for how long etcd was idle after the last segment.
+//! [`LastProof`]: the end of a recording, and for how long etcd was idle after the last segment.
 
 use jiff::Timestamp;
 use object_store::path::Path;
 use serde::{Deserialize, Serialize};
 
-use super::chain::ChainId;
+use super::chain::{Chain, ChainId};
+use crate::backup::Backup;
 use crate::backup::formats::manifest::directory;
 
 /// The record that a recorder stores when it stops. An idle etcd causes no segment, so no other
@@ -12,9 +13,10 @@ use crate::backup::formats::manifest::directory;
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(in crate::backup) struct LastProof {
     chain: String,
-    revision: u64,
+    /// The last stored revision.
+    pub(in crate::backup) revision: u64,
     /// etcd still had this revision at this time.
-    until: Timestamp,
+    pub(in crate::backup) until: Timestamp,
 }
 
 impl LastProof {
@@ -24,6 +26,18 @@ impl LastProof {
 
     pub(in crate::backup) fn path(cluster: &str) -> Path {
         directory(cluster).join("last.proof")
+    }
+
+    /// Returns `true` if this chain still has the last stored revision.
+    pub(in crate::backup) fn is_reached_by(&self, chain: &Chain) -> bool {
+        self.chain == chain.id.name() && chain.last_revision() >= self.revision
+    }
+
+    /// Returns `true` if the recording has gone on from this backup.
+    pub(in crate::backup) fn continues(&self, backup: &Backup) -> bool {
+        let of_backup = ChainId::of(backup);
+        ChainId::parse(&self.chain)
+            .is_some_and(|own| own.owner == of_backup.owner && own.began <= of_backup.began)
     }
 
     /// Returns the time of the proof, if it is about this end of a chain.

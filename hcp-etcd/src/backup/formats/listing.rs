@@ -5,8 +5,10 @@ use std::fmt;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use super::copies::ChosenClusters;
 use super::loss::Acceptance;
-use crate::backup::{Backup, BackupError, OrphanSnapshot};
+use super::run::Run;
+use crate::backup::{Backup, OrphanSnapshot};
 use crate::time::whole_seconds;
 
 /// All that a store has of one cluster. [`BackupStore::listing`](crate::backup::BackupStore::listing) returns it.
@@ -25,6 +27,9 @@ pub struct Listing {
     #[doc(hidden)]
     pub unread: usize,
     pub(in crate::backup) acceptance: Option<Acceptance>,
+    pub(in crate::backup) chosen: ChosenClusters,
+    /// The last finished restores, the newest first. A recent listing has none.
+    pub(in crate::backup) restores: Vec<Run>,
 }
 
 /// A manifest that cannot be read, or whose backup has lost a file or has a time in the future.
@@ -73,30 +78,6 @@ impl Flaw {
     pub(in crate::backup) const UNSIGNED: &str = "has no signature";
     pub(in crate::backup) const WRONG_SIGNATURE: &str =
         "was changed, or signed with a key that is not trusted";
-}
-
-impl Listing {
-    /// Returns the newest backup, or `None` if the store has no manifest for the cluster.
-    ///
-    /// # Errors
-    /// [`BackupError::NewestInDoubt`] if a flawed entry may be newer, and [`BackupError::DataLost`] if the newest backup
-    /// is from after a loss of data. A person must then name a backup.
-    pub fn newest(&self) -> Result<Option<&Backup>, BackupError> {
-        let first = self.backups.first();
-        let mut flawed = self.flawed.iter();
-        match flawed.find(|entry| first.is_none_or(|first| entry.may_be_newer_than(first))) {
-            Some(entry) => Err(BackupError::NewestInDoubt(Box::new(entry.clone()))),
-            None => match first.and_then(Backup::open_loss) {
-                Some(loss) => {
-                    let good = self.backups.iter().find(|backup| backup.id() == loss.last_good);
-                    let loss =
-                        good.map_or_else(|| loss.clone(), |it| loss.with_deletion_in(it, None));
-                    Err(BackupError::DataLost(Box::new(loss)))
-                }
-                None => Ok(first),
-            },
-        }
-    }
 }
 
 impl Flawed {

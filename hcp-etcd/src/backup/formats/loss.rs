@@ -49,6 +49,16 @@ pub(in crate::backup) struct Acceptance {
     pub(in crate::backup) until: Timestamp,
     /// The time of the decision.
     pub(in crate::backup) at: Timestamp,
+    /// The end of the recording after that backup, which may have a mass deletion.
+    #[serde(default, rename = "recorded_1", skip_serializing_if = "Option::is_none")]
+    pub(in crate::backup) recorded: Option<u64>,
+}
+
+impl Acceptance {
+    pub(in crate::backup) fn covers(&self, deletion: &MassDeletion) -> bool {
+        deletion.time < self.until
+            || deletion.time == self.until && self.recorded > Some(deletion.last_candidate)
+    }
 }
 
 impl Backup {
@@ -66,8 +76,7 @@ impl Backup {
 
     pub(in crate::backup) fn apply(&mut self, acceptance: Option<Acceptance>) {
         if let Some(deletion) = &mut self.mass_deletion {
-            deletion.is_accepted =
-                acceptance.is_some_and(|accepted| deletion.time < accepted.until);
+            deletion.is_accepted = acceptance.is_some_and(|accepted| accepted.covers(deletion));
         }
         if let Some(loss) = &mut self.loss {
             loss.is_accepted = acceptance.is_some_and(|accepted| loss.time < accepted.until);

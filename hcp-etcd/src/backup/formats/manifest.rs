@@ -199,7 +199,8 @@ impl Backup {
         self.has_attachment() && self.attachment == other.attachment
     }
 
-    /// Returns `false` if the backup was imported without a time. It then counts as older than all others.
+    /// Returns `false` if the backup was imported without a time. It is then listed by its revision,
+    /// but never before the newest backup that has a time.
     #[must_use]
     pub fn has_time(&self) -> bool {
         self.imported.is_none() || self.time != Timestamp::UNIX_EPOCH
@@ -405,7 +406,9 @@ impl fmt::Display for Backup {
             (None, Some(imported)) => write!(f, "\n  {imported}")?,
             (None, None) => {}
         }
-        if self.is_of_copy() {
+        if self.is_of_copy() && self.ancestry.as_ref().is_some_and(|own| own.outlives.is_some()) {
+            f.write_str("\n  note: this backup is of an old etcd that has gone on after a restore onto other addresses, so no restore chooses it by default")?;
+        } else if self.is_of_copy() {
             f.write_str("\n  note: this backup is of a copy of the original etcd (a restored cluster that runs beside the original), so no restore chooses it by default")?;
         }
         if let Some(loss) = self.open_loss() {

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use jiff::Timestamp;
 use serde::Serialize;
 
+use super::choice::DataChoice;
 use crate::topology::MemberName;
 
 /// A member whose data are newer than those of the restore.
@@ -156,12 +157,12 @@ pub enum RestoreRefusal {
         /// The member of the copy.
         member: MemberName,
     },
-    /// Two clusters are backed up under one name, and the copy has newer data than the original.
+    /// Two clusters have run under one name, and nobody has said which is the production.
     #[error(
         "two etcd clusters are backed up under this name, and the store cannot tell which is the \
-         production cluster: the original has the backup {} and data up to {original_time:.0}; a \
-         copy at other addresses has the backup {} from {copy_time:.0}; declare which cluster is \
-         production by accepting its backup, or choose a backup by its id",
+         production cluster: the older etcd has the backup {} and data up to {original_time:.0}; \
+         an etcd that was restored at other addresses has the backup {} from {copy_time:.0}; \
+         accept a backup of the production cluster, or choose a backup by its id",
         original.escape_debug(), copy.escape_debug()
     )]
     #[non_exhaustive]
@@ -174,6 +175,66 @@ pub enum RestoreRefusal {
         copy: String,
         /// The time of that backup.
         copy_time: Timestamp,
+    },
+    /// etcd was restored at other addresses, but only the old etcd has been backed up since.
+    #[error(
+        "etcd was restored at other addresses at {began:.0}, but the older etcd has stored data \
+         since, and the store cannot tell which is the production cluster; accept the backup {} of \
+         the older etcd, or back up the restored etcd and accept that backup",
+        original.escape_debug()
+    )]
+    #[non_exhaustive]
+    RestoreOutlived {
+        /// The start of the restore.
+        began: Timestamp,
+        /// The id of the old etcd's newest backup.
+        original: String,
+        /// The data of the restore, if the store still has them.
+        restored: Option<DataChoice>,
+    },
+    /// The newest segments of a stopped recording are gone.
+    #[error(
+        "the continuous backup had recorded up to revision {recorded}, but the store has only data \
+         up to revision {revision}, because files are missing; put them back, take a new backup, or \
+         choose {stored}"
+    )]
+    #[non_exhaustive]
+    ChangesMissing {
+        /// The last revision that was stored.
+        recorded: u64,
+        /// The last revision that the store still has.
+        revision: u64,
+        /// The data with that revision.
+        stored: DataChoice,
+    },
+    /// The time of an import makes it the newest backup, but it has a lower revision than other data.
+    #[error(
+        "the newest backup {} is an import that ends at revision {revision}, but {fuller} has later \
+         writes; choose one of both",
+        backup.escape_debug()
+    )]
+    #[non_exhaustive]
+    OlderImport {
+        /// The id of the import.
+        backup: String,
+        /// Its revision.
+        revision: u64,
+        /// The data with the later writes.
+        fuller: DataChoice,
+    },
+    /// A member has the data of an etcd that is backed up under another name. Set
+    /// [`RestoreRequest::replace_other`](crate::backup::RestoreRequest::replace_other) to replace them.
+    #[error(
+        "{member} has the data of the etcd that is backed up as {}; restore that name, or choose \
+         to replace its data",
+        name.escape_debug()
+    )]
+    #[non_exhaustive]
+    DataOfOtherName {
+        /// The member.
+        member: MemberName,
+        /// The name of that etcd in the store.
+        name: String,
     },
     /// The record of the accepted branch is damaged, has no trusted signature, or has a newer format.
     #[error("{} cannot be read; two etcd clusters (such as an original and a restored copy) were \

@@ -3,12 +3,11 @@
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use super::choice::DataChoice;
 use super::manifest::Backup;
 use super::refusal::RestoreRefusal;
 use super::settings::members_checksum;
-#[cfg(feature = "kube")]
-use crate::snapshot::restore::{BUMP, time_of_revision};
-use crate::snapshot::restore::{first_revision, token_of};
+use crate::snapshot::restore::{BUMP, first_revision, time_of_revision, token_of};
 use crate::snapshot::{Sha256Digest, raised_revision};
 use crate::topology::{EtcdUrl, MemberName};
 
@@ -91,15 +90,28 @@ impl Run {
         first_revision(of_data.max(self.above.unwrap_or(0)), self.began, is_copy)
     }
 
-    /// Returns `began` and `above` for a cluster that has started at this revision, no later than `stopped`.
-    #[cfg(feature = "kube")]
-    pub(in crate::backup) fn start_for(
+    /// Describes a restore whose cluster starts at this revision, and was stopped no later than `stopped`.
+    pub(in crate::backup) fn finished(
+        backup: &Backup,
+        recipe: Option<FoldRecipe>,
+        asked: &DataChoice,
+        members: Vec<(MemberName, EtcdUrl)>,
         revision: u64,
         stopped: Timestamp,
-    ) -> (Timestamp, Option<u64>) {
-        match time_of_revision(revision).filter(|time| *time <= stopped) {
+    ) -> Self {
+        let (began, above) = match time_of_revision(revision).filter(|time| *time <= stopped) {
             Some(began) => (began, None),
             None => (stopped, Some(revision.saturating_sub(BUMP))),
+        };
+        Self {
+            began,
+            stopped: None,
+            asked: asked.to_string(),
+            backup: backup.id().to_owned(),
+            recipe,
+            sha256: backup.sha256,
+            members,
+            above,
         }
     }
 

@@ -1,12 +1,9 @@
-//! [`BackupHistory`]: the answers that a hosted restore, a recovery and a salvage need.
-//!
-//! These choose among the backups alone, unless their caller names a moment.
+//! [`BackupHistory`]: the history, for the pure decisions of a hosted restore, a recovery and a salvage.
 
 use super::catalog::{BackupCatalog, EMPTY};
 use super::restore_point::RestoreTarget;
-use crate::backup::{
-    Backup, DataWarning, Divergence, Flaw, Flawed, Loss, Moment, Recorded, RestoreRefusal,
-};
+use super::scope::BackupScope;
+use crate::backup::{Backup, BackupError, DataWarning, Divergence, Flaw, Flawed, Moment, Recorded};
 use crate::topology::ClusterId;
 
 /// All that a store has about a cluster besides its backups: recordings, restores and decisions.
@@ -22,41 +19,14 @@ pub struct BackupHistory<'a> {
     is_anew: bool,
 }
 
-/// The backups among which a default chooses.
-#[derive(Debug, Clone, Copy, Default)]
-#[expect(clippy::exhaustive_structs, reason = "only this workspace uses the type")]
-pub struct BackupScope<'a> {
-    /// Another management cluster may have a cluster of the same name in the store. While a cluster
-    /// is being installed, and after etcd has lost its data, backups have no id.
-    pub openshift_id: Option<&'a str>,
-    /// Only whole backups count.
-    pub needs_attachment: bool,
-}
-
-/// The reason why a person must name the backup.
-#[derive(Debug)]
+/// The data that `latest` means.
+#[derive(Debug, Clone, Copy)]
 #[expect(clippy::exhaustive_enums, reason = "only this workspace uses the type")]
-pub enum NoDefault<'a> {
-    /// This version cannot read the manifest, which may be that of the newest backup.
-    NewerFormat(&'a Flawed),
-    /// The entry may be newer than the newest backup.
-    InDoubt(&'a Flawed),
-    /// The store cannot tell which of two clusters is the production.
-    Branch(RestoreRefusal),
-    /// etcd has lost data before the newest backup.
-    LacksData {
-        /// The description of a backup from before the loss.
-        fuller: String,
-        /// The newest backup.
-        newest: &'a Backup,
-    },
-    /// etcd continues an older backup, as after the undo of a restore.
-    Undone {
-        /// The backup that a running member continues.
-        older: &'a Backup,
-        /// The newest backup.
-        newest: &'a Backup,
-    },
+pub enum Latest<'a> {
+    /// This backup has the data.
+    Backup(&'a Backup),
+    /// The data are a fold, which begins with this backup.
+    Fold(&'a Backup),
 }
 
 impl<'a> BackupHistory<'a> {
@@ -74,35 +44,36 @@ impl<'a> BackupHistory<'a> {
         self
     }
 
-    /// Returns the newest backup of the data that `latest` means. `running` has the cluster id and
-    /// the revision of each member that answers.
+    /// Returns the data that `latest` means, as [`BackupStore::choose`](crate::backup::BackupStore::choose)
+    /// finds them, or `None` if the scope has no backup.
     ///
     /// # Errors
-    /// [`NoDefault`] if only a person knows which data count.
-    pub fn default_backup(
-        &self,
-        scope: BackupScope<'_>,
-        running: &[(ClusterId, u64)],
-    ) -> Result<Option<&Backup>, NoDefault<'_>> {
-        let mut flawed = self.catalog.flawed.iter();
-        if let Some(newer) = flawed.find(|entry| matches!(entry.flaw, Flaw::NewerFormat { .. })) {
-            return Err(NoDefault::NewerFormat(newer));
+    /// The doubt, if only a person knows which data count.
+    pub fn latest(&self, scope: BackupScope<'_>) -> Result<Option<Latest<'a>>, BackupError> {
+        // A later release may have changed the meaning of this cluster's other manifests, too.
+        let is_newer = |entry: &&Flawed| matches!(entry.flaw, Flaw::NewerFormat { .. });
+        if let Some(newer) = self.catalog.flawed.iter().find(is_newer) {
+            return Err(BackupError::NewestInDoubt(Box::new(newer.clone())));
         }
-        self.catalog.check_copies().map_err(NoDefault::Branch)?;
-        let backups = self.candidates(scope);
-        let newest = backups.first().copied();
-        if let Some(newest) = newest {
-            if let Some(fuller) = fuller_than(newest, &backups) {
-                return Err(NoDefault::LacksData { fuller, newest });
-            }
-            if let Some(older) = self.continued_instead(newest, scope, running) {
-                return Err(NoDefault::Undone { older, newest });
-            }
+        let catalog = self.catalog.clone().within(scope);
+        let Some(latest) = catalog.choose(RestoreTarget::LATEST)? else { return Ok(None) };
+        let lacks_objects = scope.needs_attachment && !latest.backup.has_attachment();
+        if lacks_objects && catalog.whole_backup_for(latest.backup).is_none() {
+            return Ok(None);
         }
-        match self.in_doubt(newest).first() {
-            Some(entry) => Err(NoDefault::InDoubt(entry)),
-            None => Ok(newest),
+        let listed = self.listed.iter().find(|backup| backup.file == latest.backup.file);
+        if lacks_objects || latest.recorded_range.is_some() {
+            return Ok(listed.map(Latest::Fold));
         }
+        catalog.check_deletion(RestoreTarget::LATEST, latest.backup)?;
+        Ok(listed.map(Latest::Backup))
+    }
+
+    /// Returns an import that may be a salvaged member with later writes than the chosen data.
+    #[must_use]
+    pub fn later_import(&self, chosen: &Backup) -> Option<&Backup> {
+        let mut imports = self.catalog.later_imports(chosen).into_iter();
+        imports.find(|import| import.may_be_of(chosen.openshift_id.as_deref()))
     }
 
     /// Returns an older backup that a `running` member continues, if the chosen data are from another
@@ -174,13 +145,8 @@ impl<'a> BackupHistory<'a> {
     /// Returns the backups in the scope, the newest first, without those that the last restore has discarded.
     fn candidates(&self, scope: BackupScope<'_>) -> Vec<&'a Backup> {
         // A fold has a moment that somebody has chosen.
-        let counts = |backup: &&Backup| {
-            backup.folded.is_none()
-                && !backup.is_of_copy()
-                && (scope.openshift_id.is_none()
-                    || backup.openshift_id.as_deref() == scope.openshift_id)
-                && (backup.has_attachment() || !scope.needs_attachment)
-        };
+        let counts =
+            |backup: &&Backup| backup.folded.is_none() && !backup.is_of_copy() && scope.has(backup);
         let mut backups: Vec<_> = self.listed.iter().filter(counts).collect();
         let discarded = self.count_discarded(&backups).unwrap_or(0);
         backups.split_off(discarded)
@@ -199,21 +165,6 @@ impl<'a> BackupHistory<'a> {
             backup.id() == source.id() || source.has_time() && backup.time <= source.time
         })
     }
-}
-
-/// Describes a backup with data that the newest backup lacks. The source of a move, or a restore that
-/// was undone, looks the same as a loss.
-fn fuller_than(newest: &Backup, backups: &[&Backup]) -> Option<String> {
-    let owned: Vec<_> = backups.iter().copied().cloned().collect();
-    if let Some(loss) = Loss::among(&owned).filter(|_| newest.imported.is_none()) {
-        let good =
-            backups.iter().find(|backup| backup.id() == loss.last_good && backup.time <= loss.time);
-        return Some(good.map_or(loss.last_good, ToString::to_string));
-    }
-    // An import belongs to no known history, so it is compared with the newest backup itself.
-    let mut others =
-        backups.iter().filter(|older| older.imported.is_some() || newest.imported.is_some());
-    others.find(|older| newest.lacks_data_of(older)).map(ToString::to_string)
 }
 
 #[cfg(test)]
@@ -235,8 +186,15 @@ mod tests {
     ) -> Result<Option<u64>, ()> {
         let history = BackupHistory::new(&HistoryRecords::default(), backups, &[]);
         let scope = BackupScope { openshift_id, needs_attachment: false };
-        let chosen = history.default_backup(scope, running).map_err(drop)?;
-        Ok(chosen.map(|backup| backup.revision))
+        match history.latest(scope).map_err(drop)? {
+            Some(Latest::Backup(chosen)) => match history.continued_instead(chosen, scope, running)
+            {
+                Some(_) => Err(()),
+                None => Ok(Some(chosen.revision)),
+            },
+            Some(Latest::Fold(_)) => panic!("nothing is recorded"),
+            None => Ok(None),
+        }
     }
 
     #[test]

@@ -47,6 +47,8 @@ pub(in crate::backup) struct BackupCatalog {
     pub(in crate::backup) assumed: Vec<CopyPair>,
     pub(in crate::backup) chains_of_copies: Vec<Chain>,
     pub(in crate::backup) restores_of_copies: Vec<Run>,
+    /// The recordings that have gone on after a move. `chains` has their parts before the move.
+    pub(in crate::backup) retired_chains: Vec<Chain>,
 }
 
 /// A span, with its chain and its files.
@@ -281,6 +283,11 @@ impl BackupCatalog {
             recorded_range.chain.id.name() == recipe.chain
                 && recorded_range.has_revision(recipe.revision)
         })
+    }
+
+    /// Returns the base of a fold that adds no change to its base.
+    pub(in crate::backup) fn unchanged_base_of(&self, recipe: &FoldRecipe) -> Option<&Backup> {
+        self.backup(&recipe.base).filter(|base| base.revision == recipe.revision)
     }
 
     /// Returns `true` if these revisions have outlived the next segments because a restore may need them.

@@ -11,7 +11,6 @@ use jiff::Timestamp;
 
 use super::catalog::BackupCatalog;
 use super::false_losses::{derive_pairs, remove_false_losses};
-use crate::backup::formats::clock_watch::SKEW;
 use crate::backup::formats::copies::{ChosenClusters, CopyPair, CopyReason};
 use crate::backup::formats::run::Run;
 use crate::backup::{Backup, DataWarning, RestoreRefusal};
@@ -50,7 +49,7 @@ impl Run {
     }
 
     /// Returns `true` if the backup is of a healthy etcd at other addresses, with older revisions.
-    fn is_beside(&self, backup: &Backup) -> bool {
+    pub(super) fn is_beside(&self, backup: &Backup) -> bool {
         backup.revision < self.revision()
             && backup.loss.is_none()
             && backup.is_elsewhere_than(Some(self.members_checksum()))
@@ -63,11 +62,10 @@ impl BackupCatalog {
     pub(super) fn sort_out_copies(&self, backups: &mut [Backup]) {
         derive_pairs(backups);
         let pairs = self.pairs_in(backups);
-        if pairs.is_empty() {
-            return;
-        }
         for backup in backups.iter_mut().filter(|backup| backup.imported.is_none()) {
-            backup.copy_reason = self.judge(&pairs, backup.cluster_id, backup.time);
+            backup.copy_reason = self
+                .retirement_of(backup)
+                .or_else(|| self.judge(&pairs, backup.cluster_id, backup.time));
         }
         backups.sort_by_key(Backup::is_of_copy);
         for pair in &pairs {
@@ -88,12 +86,15 @@ impl BackupCatalog {
             take(&mut self.restores).into_iter().partition(|run| self.is_outlived(run));
         self.restores = own;
         self.restores_of_copies.extend::<Vec<_>>(of_copies);
+        self.cut_retired_chains();
     }
 
     /// Returns the history as this cluster must see it, to store its own data. Returns `None` if
     /// this catalog is that history already.
     pub(in crate::backup) fn seen_from_copy(&self, cluster: ClusterId) -> Option<Self> {
-        self.judge(&self.pairs_in(&self.backups), cluster, Timestamp::MAX)?;
+        if self.retired().all(|(retired, _)| retired != cluster) {
+            self.judge(&self.pairs_in(&self.backups), cluster, Timestamp::MAX)?;
+        }
         let rivals = self.rivals_of(cluster);
         let since = rivals.first().map(|pair| pair.since);
         let mut view = self.seen_from(cluster, rivals);
@@ -145,6 +146,8 @@ impl BackupCatalog {
         let mut view = Self { assumed, ..self.clone() };
         view.chosen.choose(cluster);
         view.chosen.restores_of_rivals = self.restores_beside(cluster);
+        view.chains.retain(|cut| self.retired_chains.iter().all(|whole| whole.id != cut.id));
+        view.chains.append(&mut view.retired_chains);
         view.chains.append(&mut view.chains_of_copies);
         // The writer must not let the recordings of the other cluster expire.
         view.chains.retain(|chain| chain.id.cluster_id() == Some(cluster));
@@ -170,6 +173,12 @@ impl BackupCatalog {
         let mut chosen = self.chosen.clone();
         chosen.choose(cluster);
         chosen.restores_of_rivals = self.restores_beside(cluster);
+        chosen.until = self.backups.iter().map(|backup| backup.time).max();
+        for (retired, _) in self.retired() {
+            if retired != cluster && !chosen.retired.contains(&retired) {
+                chosen.retired.push(retired);
+            }
+        }
         let known = self.pairs_in(&self.backups);
         let is_known = |rival: &CopyPair| {
             let mut ids = known.iter().map(|pair| [pair.original, pair.copy]);
@@ -198,20 +207,24 @@ impl BackupCatalog {
         ends
     }
 
-    /// Refuses a default if the copy may be the production by now.
+    /// Refuses a default if two clusters have run, and either may be the production.
     pub(super) fn check_copies(&self) -> Result<(), RestoreRefusal> {
         if let Some(record) = self.chosen.unreadable.clone() {
             return Err(RestoreRefusal::BranchUnknown { record });
         }
+        self.check_retired()?;
         let Some((original, end)) = self.last_stored() else { return Ok(()) };
         for CopyEnd { backup, reason } in self.copies() {
             let is_in_doubt = match reason {
-                CopyReason::Undecided => backup.time > end,
+                // A person has chosen the data of a later restore.
+                CopyReason::Undecided => {
+                    self.restores.first().is_none_or(|run| run.time() < backup.time)
+                }
                 CopyReason::Declared => {
                     let since = backup.copy_pairs().iter().map(|pair| pair.since).max();
                     backup.time > after(since.map_or(end, |since| since.max(end)), ALIVE)
                 }
-                CopyReason::Rejected => false,
+                CopyReason::Retired | CopyReason::Rejected => false,
             };
             if is_in_doubt {
                 return Err(RestoreRefusal::TwoBranches {
@@ -222,7 +235,20 @@ impl BackupCatalog {
                 });
             }
         }
-        Ok(())
+        let is_undecided = |run: &&Run| {
+            !self.chosen.restores_of_rivals.contains(&run.began)
+                && self.backups.iter().all(|backup| backup.revision < run.revision())
+        };
+        let undecided = self.outlived_restore().filter(is_undecided);
+        undecided.map_or(Ok(()), |run| Err(self.outlived(run, original)))
+    }
+
+    /// Returns the last restore if it counts as that of a copy. A person has then accepted the old
+    /// cluster, or an older version has taken a backup of that cluster, which has no mark.
+    pub(super) fn outlived_restore(&self) -> Option<&Run> {
+        let is_last =
+            |run: &&Run| self.restores.first().is_none_or(|other| other.began < run.began);
+        self.restores_of_copies.first().filter(is_last)
     }
 
     /// Names each copy that is still backed up, unless a person has decided.
@@ -230,7 +256,9 @@ impl BackupCatalog {
         let end = self.last_stored().map(|(_, end)| end);
         let mut warnings = Vec::new();
         for CopyEnd { backup, reason } in self.copies() {
-            if reason != CopyReason::Rejected && Some(after(backup.time, ALIVE)) > end {
+            if matches!(reason, CopyReason::Undecided | CopyReason::Declared)
+                && Some(after(backup.time, ALIVE)) > end
+            {
                 let time = backup.time;
                 warnings.push(DataWarning::LivingCopy { backup: backup.id().to_owned(), time });
             }
@@ -251,15 +279,9 @@ impl BackupCatalog {
         if self.chosen.restores_of_rivals.contains(&run.began) {
             return true;
         }
-        let is_recorded_later = || {
-            let mut recorded_ranges = self.recorded_ranges().into_iter();
-            recorded_ranges
-                .any(|it| it.span.until > after(run.time(), SKEW) && run.is_beside(it.base))
-        };
         // A later backup of the restored cluster shows that only a member was added or removed.
         let has_own_backup = self.taken().any(|backup| backup.revision >= run.revision());
-        !has_own_backup
-            && (self.taken().any(|backup| run.is_outlived_by(backup)) || is_recorded_later())
+        !has_own_backup && self.taken().any(|backup| run.is_outlived_by(backup))
     }
 
     fn pairs_in(&self, backups: &[Backup]) -> Vec<CopyPair> {
@@ -284,20 +306,31 @@ impl BackupCatalog {
 #[cfg(test)]
 #[cfg(feature = "compression")]
 mod tests {
-    use crate::backup::{Backup, BackupStore, DataChoice, DataWarning, Moment};
+    use crate::backup::{Backup, BackupError, BackupStore, DataChoice, Moment, RestoreRefusal};
     use crate::snapshot::restore::{COPY_MARK, MARK, above_in};
 
     #[tokio::test]
     async fn the_false_loss_of_0_1_4_after_a_rehearsal_is_ignored() {
-        let store = BackupStore::directory("tests/data/released/store-rehearsed").unwrap();
+        let directory = tempfile::tempdir().unwrap();
+        let mut copy = std::process::Command::new("cp");
+        copy.args(["-r", "tests/data/released/store-rehearsed/."]).arg(directory.path());
+        assert!(copy.status().unwrap().success());
+        let store = BackupStore::directory(directory.path()).unwrap();
         let backups = store.list("main").await.unwrap();
         let copies: Vec<_> = backups.iter().map(Backup::is_of_copy).collect();
         assert_eq!(copies, [false, false, false, true]);
         assert!(backups.iter().all(|backup| backup.open_loss().is_none()));
+        // Nobody has declared the rehearsal, so only a person can say which etcd is the production.
+        let Some(BackupError::Refused(doubt)) = store.doubt("main").await.unwrap() else {
+            panic!()
+        };
+        let RestoreRefusal::TwoBranches { original, .. } = *doubt else { panic!("{doubt}") };
+        assert_eq!(original, backups[0].id());
+        store.accept_branch(&backups[0]).await.unwrap();
         for moment in [Moment::Latest, Moment::LastGood] {
             let chosen = Box::pin(store.choose("main", &DataChoice::At(moment))).await.unwrap();
             assert_eq!((chosen.backup.revision, chosen.backup.keys), (5, 4));
-            assert!(matches!(chosen.warnings[..], [DataWarning::LivingCopy { .. }]));
+            assert_eq!(chosen.warnings, []);
         }
     }
 

@@ -94,23 +94,6 @@ impl Backup {
 }
 
 impl Loss {
-    /// Returns the loss that the first of these backups comes after, unless it is accepted. The
-    /// backups must be of one cluster, the newest first.
-    #[must_use]
-    #[doc(hidden)]
-    pub fn among(backups: &[Backup]) -> Option<Self> {
-        let mut previous = None;
-        let mut loss = None;
-        let counts = |backup: &&Backup| backup.imported.is_none() && !backup.is_of_copy();
-        for backup in backups.iter().rev().filter(counts) {
-            let derived = previous
-                .and_then(|previous| BackupCatalog::default().derived_loss(previous, loss, backup));
-            loss = backup.loss.as_deref().cloned().or(derived).filter(|loss| !loss.is_accepted);
-            previous = Some(backup);
-        }
-        loss
-    }
-
     /// `end` is the last file of the recording that continues the good backup.
     pub(in crate::backup) fn after(good: &Backup, end: Option<SegmentFile>) -> Self {
         Self {
@@ -221,7 +204,6 @@ mod tests {
 
     fn good_revision(mut backups: Vec<Backup>, acceptance: Option<Acceptance>) -> Option<u64> {
         BackupCatalog { acceptance, ..BackupCatalog::default() }.mark(&mut backups, |_| false);
-        assert_eq!(Loss::among(&backups).as_ref(), backups[0].open_loss());
         backups[0].open_loss().map(|loss| loss.revision)
     }
 
@@ -245,7 +227,8 @@ mod tests {
     #[test]
     fn an_acceptance_covers_no_later_loss() {
         let backups = history(&[(1, 201), (1, 2), (1, 50), (1, 3)]);
-        let acceptance = Some(Acceptance { until: backups[1].time, at: backups[0].time });
+        let acceptance =
+            Some(Acceptance { until: backups[1].time, at: backups[0].time, recorded: None });
         assert_eq!(good_revision(backups[1..].to_vec(), acceptance), None);
         assert_eq!(good_revision(backups, acceptance), Some(50));
     }

@@ -75,8 +75,9 @@ impl BackupCatalog {
                 times: Vec::new(),
             });
         }
-        let state =
-            |restore_target| self.choose(restore_target).ok().flatten().as_ref().map(State::of);
+        let state = |restore_target| {
+            self.choose_by_manifests(restore_target).ok().flatten().as_ref().map(State::of)
+        };
         let before_loss = self
             .before_loss()
             .filter(|restore_point| restore_point.backup.open_deletion().is_some());

@@ -29,6 +29,10 @@ pub(in crate::backup) struct Past {
     pub(super) copy_reason: Option<CopyReason>,
     /// `true` if the store has no backup with the id of this etcd.
     pub(super) is_first_of_cluster: bool,
+    /// The first revision of a restore onto this etcd's members, which the old cluster has outlived.
+    pub(super) outlived_restore: Option<u64>,
+    /// The restore that has moved etcd away from the cluster of `previous`.
+    pub(super) moved: Option<Run>,
     /// The end of the history, if `previous` is only the end of an earlier branch. It counts unless
     /// etcd is proved to continue that branch.
     pub(in crate::backup) fallback: Option<Box<Self>>,
@@ -94,6 +98,8 @@ impl Past {
             copies: None,
             copy_reason: None,
             is_first_of_cluster: false,
+            outlived_restore: None,
+            moved: catalog.move_after(previous).cloned(),
             fallback: None,
         })
     }
@@ -114,7 +120,10 @@ impl Past {
         let last = Self::new(catalog, counts)?;
         let backups: Vec<_> = catalog.in_order().into_iter().filter(|it| counts(it)).collect();
         let Some(end) = backups.iter().position(|backup| backup.cluster_id == id) else {
-            return Some(Self { is_first_of_cluster: true, ..last });
+            let run = catalog.outlived_restore();
+            let own = run.filter(|run| Some(run.members_checksum()) == etcd.members);
+            let outlived_restore = own.map(Run::revision);
+            return Some(Self { is_first_of_cluster: true, outlived_restore, ..last });
         };
         let own = backups[end];
         // At the same addresses, old data have taken the place of the restored data. That is a loss.
@@ -130,9 +139,12 @@ impl Past {
         }
         let mut view = catalog.seen_from(id, pairs.clone());
         view.restores.retain(|run| run.precedes(own));
+        let fallback = Some(Box::new(Self { copies: Some(Vec::new()), ..last }));
+        if let Some(run) = catalog.move_after(own) {
+            return Some(Self { moved: Some(run.clone()), fallback, ..Self::new(&view, counts)? });
+        }
         let copy_reason =
             pairs.iter().find_map(|pair| pair.judge(id, jiff::Timestamp::MAX, &catalog.chosen));
-        let fallback = Some(Box::new(Self { copies: Some(Vec::new()), ..last }));
         Some(Self { copies: Some(pairs), copy_reason, fallback, ..Self::new(&view, counts)? })
     }
 

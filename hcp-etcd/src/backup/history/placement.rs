@@ -81,15 +81,20 @@ impl Past {
         let decline = surveyed.decline_since(previous, new.time).filter(|_| is_ordinary);
         new.loss = loss.map(Box::new);
         new.mass_deletion = deletion.map(Box::new);
+        let outlived = self.moved.as_ref().filter(|run| {
+            new.cluster_id == previous.cluster_id && !new.is_of_copy() && run.is_outlived_by(new)
+        });
+        new.copy_reason = new.copy_reason.or_else(|| outlived.map(|_| CopyReason::Retired));
         new.ancestry = Some(Box::new(Ancestry {
             sample: surveyed.sample,
             decline,
             continuity: Some(continuity),
             fork,
+            outlives: outlived.map(|run| run.began),
         }));
     }
 
-    /// Passes on the known pairs, and adds a pair for the first backup of a declared copy.
+    /// Passes on the known pairs, and adds a pair for the first backup of an etcd that runs beside the previous one.
     fn note_copies(&self, new: &mut Backup, surveyed: &Surveyed) {
         let previous = &self.previous.backup;
         let mut pairs = self.copies.clone().unwrap_or_default();
@@ -102,6 +107,9 @@ impl Past {
         {
             pairs.push(CopyPair { is_declared: true, ..CopyPair::between(previous, new) });
             new.copy_reason = Some(CopyReason::Declared);
+        } else if !is_in_place && self.outlived_restore.is_some_and(|first| new.revision >= first) {
+            pairs.push(CopyPair::between(previous, new));
+            new.copy_reason = Some(CopyReason::Undecided);
         }
         for old in previous.copy_pairs() {
             if pairs.iter().all(|pair| (pair.original, pair.copy) != (old.original, old.copy)) {
@@ -224,5 +232,6 @@ pub(in crate::backup) fn place_first(new: &mut Backup, surveyed: Surveyed) {
         continuity: None,
         fork: None,
         decline: None,
+        outlives: None,
     }));
 }

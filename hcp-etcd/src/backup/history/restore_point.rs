@@ -117,7 +117,9 @@ impl BackupCatalog {
         let Some(recipe) = &run.recipe else {
             return self.backup(&run.backup).map(RestorePoint::at);
         };
-        let recorded_range = self.recorded_range_of(recipe)?;
+        let Some(recorded_range) = self.recorded_range_of(recipe) else {
+            return self.unchanged_base_of(recipe).map(RestorePoint::at);
+        };
         let backup = self
             .bases(recorded_range.chain)
             .into_iter()
@@ -153,7 +155,7 @@ impl BackupCatalog {
         fold: &Backup,
     ) -> Option<RestorePoint<'_>> {
         let is_wanted = restore_target.last_good && restore_point.backup.open_deletion().is_none();
-        self.before_deletion(fold.open_deletion().filter(|_| is_wanted)?)
+        self.before_deletion(self.unaccepted_deletion(fold).filter(|_| is_wanted)?)
     }
 
     /// Returns a backup with its recorded changes, up to the revision `last`.
@@ -218,7 +220,9 @@ impl<'a> Prefix<'a, '_> {
     fn newest(self) -> Option<RestorePoint<'a>> {
         let tip = self.tip();
         let is_newest = |run: &&Run| {
-            tip.as_ref().is_none_or(|tip| !run.precedes(tip.backup) && tip.time() <= run.time())
+            tip.as_ref().is_none_or(|tip| {
+                !run.precedes(tip.backup) && (tip.time() <= run.time() || run.is_beside(tip.backup))
+            })
         };
         let restored =
             self.restores.first().filter(is_newest).and_then(|run| self.catalog.source_of(run));

@@ -9,6 +9,7 @@ use jiff::{SignedDuration, Timestamp};
 use super::database::{Database, Write};
 use super::store::{Segment, Store};
 use crate::backup::formats::chain::{ChainId, SegmentFile};
+use crate::backup::formats::last_proof::LastProof;
 use crate::backup::formats::trail::{Mark, Trail};
 use crate::backup::{Backup, Retention};
 
@@ -75,6 +76,13 @@ impl Protector {
         if now >= self.next_tidy {
             self.next_tidy = now + TIDY_PERIOD;
             store.tidy(now - KEEP, now);
+        }
+    }
+
+    pub(super) fn stop(self, store: &mut Store, now: Timestamp) {
+        if let Some(mut session) = self.session {
+            session.store(store, now);
+            store.last_proof = Some(LastProof::new(&session.chain, session.trail.end().0, now));
         }
     }
 

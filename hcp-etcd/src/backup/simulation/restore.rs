@@ -252,7 +252,7 @@ const fn other_data(
     DataWarning::OtherData { holder, revision, cause }
 }
 
-fn with_hints(error: &BackupError) -> String {
+pub(super) fn with_hints(error: &BackupError) -> String {
     let hints = match error {
         BackupError::DataLost(loss) => match loss.earlier_deletion.as_deref() {
             None => {
@@ -263,15 +263,30 @@ fn with_hints(error: &BackupError) -> String {
                 moment.map_or_else(|| format!("--backup {backup}"), |it| format!("--at {it}"))
             ),
         },
+        BackupError::MassDeletion(_) => {
+            "before the mass deletion, --at last-good\nhint: backup accept".to_owned()
+        }
         BackupError::Refused(refusal) => match &**refusal {
-            RestoreRefusal::TwoBranches { original, .. } => {
-                format!("if the original is the production, --backup {original}")
+            RestoreRefusal::TwoBranches { original, copy, .. } => {
+                format!("backup accept --backup {original}\nhint: backup accept --backup {copy}")
             }
+            RestoreRefusal::RestoreOutlived { original, restored: Some(data), .. } => {
+                format!("{}\nhint: backup accept --backup {original}", or_survivor(data))
+            }
+            RestoreRefusal::ChangesMissing { stored, .. } => or_survivor(stored),
             _ => return error.to_string(),
         },
         _ => return error.to_string(),
     };
     format!("{error}\nhint: {hints}")
+}
+
+fn or_survivor(data: &DataChoice) -> String {
+    let flag = match data {
+        DataChoice::Backup(id) => format!("--backup {id}"),
+        DataChoice::At(moment) => format!("--at {moment}"),
+    };
+    format!("if the member still has its data, --save-survivor\nhint: {flag}")
 }
 
 fn survivor_refusal(survivor_status: SurvivorStatus, warnings: &[DataWarning]) -> String {

@@ -13,6 +13,7 @@ use crate::ClusterId;
 use crate::backup::formats::ancestry::Continuity;
 use crate::backup::formats::chain::{Chain, ChainId, SegmentFile};
 use crate::backup::formats::copies::ChosenClusters;
+use crate::backup::formats::last_proof::LastProof;
 use crate::backup::formats::loss::Acceptance;
 use crate::backup::formats::manifest::Source;
 use crate::backup::formats::run::SharedRun;
@@ -34,6 +35,7 @@ pub(super) struct Store {
     pub(super) segments: Vec<Segment>,
     pub(super) acceptance: Option<Acceptance>,
     pub(super) chosen: ChosenClusters,
+    pub(super) last_proof: Option<LastProof>,
     /// The oldest first.
     pub(super) restores: Vec<SharedRun>,
 }
@@ -76,6 +78,7 @@ impl Store {
             chains: files.into_iter().map(|(id, files)| Chain::new(id.clone(), files)).collect(),
             acceptance: self.acceptance,
             chosen: self.chosen.clone(),
+            last_proof: self.last_proof.clone(),
             restores: finished.map(|shared| shared.run.clone()).collect(),
             ..BackupCatalog::default()
         };
@@ -184,7 +187,8 @@ impl Store {
         let chosen = self.open_restore_point(catalog, &restore_point);
         let earlier =
             catalog.before_recorded_deletion(restore_target, &restore_point, &chosen.backup);
-        Ok(earlier.map_or(chosen, |earlier| self.open_restore_point(catalog, &earlier)))
+        let chosen = earlier.map_or(chosen, |earlier| self.open_restore_point(catalog, &earlier));
+        catalog.check_deletion(restore_target, &chosen.backup).map(|()| chosen)
     }
 
     pub(super) fn open(&self, backup: &Backup) -> Snapshot {

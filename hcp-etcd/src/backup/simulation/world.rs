@@ -4,15 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hcp_testkit::days::{
     Answer, Change, Command, Contents, CopyAction, DiskAction, Host, Inventory, Pause, Readiness,
-    SPARE_HOST, Settings, World, WorldResult,
+    SPARE_HOST, Settings, StoreAction, World, WorldResult,
 };
 use jiff::{SignedDuration, Timestamp};
 
 use super::database::Database;
 use super::protector::{PERIOD, Protector};
+use super::restore::with_hints;
 use super::store::Store;
 use crate::backup::Retention;
-use crate::backup::formats::loss::Acceptance;
+use crate::backup::history::restore_point::RestoreTarget;
 
 /// The time that a request or a command takes.
 const ACTION: SignedDuration = SignedDuration::from_millis(400);
@@ -66,10 +67,22 @@ impl SimulatedWorld {
         self.now += SignedDuration::from_millis(100);
     }
 
+    /// Fails if a default restore would be refused.
+    fn unless_in_doubt(&self, text: String) -> Result<String, String> {
+        match self.store.catalog().choose_by_manifests(RestoreTarget::LATEST) {
+            Ok(_) => Ok(text),
+            Err(doubt) => Err(format!("{text}\n{}", with_hints(&doubt))),
+        }
+    }
+
     /// An error is the text of a command that has failed.
     fn answer(&mut self, command: &Command) -> Result<String, String> {
         match command {
-            Command::Take => Ok(self.store.take(&self.etcd, self.now).to_string()),
+            Command::Take => {
+                let backup = self.store.take(&self.etcd, self.now);
+                self.unless_in_doubt(backup.to_string())
+            }
+            Command::TakeWithoutKey => Err("the simulated store has no encryption".to_owned()),
             Command::Prune => {
                 Ok(format!("deleted: {:?}", self.store.prune(&self.retention, self.now)))
             }
@@ -79,21 +92,20 @@ impl SimulatedWorld {
                 let mut lines: Vec<_> = catalog.backups.iter().map(ToString::to_string).collect();
                 lines.push(catalog.branches().to_string());
                 if recorded.is_whole() {
-                    Ok(lines.join("\n"))
+                    self.unless_in_doubt(lines.join("\n"))
                 } else {
                     Err(format!("{recorded:?}"))
                 }
             }
             Command::Accept => {
-                let until = self.store.newest_taken().ok_or("no backup")?.backup.time;
-                self.store.acceptance = Some(Acceptance { until, at: self.now });
+                self.store.acceptance = self.store.catalog().accepting(self.now);
                 Ok("accepted".to_owned())
             }
             Command::Restore(host, mode, flags) => self.restore(*host, *mode, flags),
-            Command::TakeCopy => Ok(self
-                .store
-                .take(self.spare.as_ref().ok_or("no copy runs")?, self.now)
-                .to_string()),
+            Command::TakeCopy => {
+                let backup = self.store.take(self.spare.as_ref().ok_or("no copy runs")?, self.now);
+                self.unless_in_doubt(backup.to_string())
+            }
             Command::AcceptBranch(id) => {
                 let cluster = self.store.catalog().backup(id).ok_or("no such backup")?.cluster_id;
                 self.store.chosen = self.store.catalog().choosing(cluster);
@@ -119,6 +131,7 @@ impl SimulatedWorld {
 
 impl World for SimulatedWorld {
     const NIGHTS_PER_WEEK: usize = 7;
+    const HAS_FILES: bool = false;
 
     fn now(&mut self) -> Timestamp {
         self.now += SignedDuration::from_millis(1);
@@ -230,6 +243,21 @@ impl World for SimulatedWorld {
 
     fn protect(&mut self, is_on: bool) -> WorldResult {
         self.protector = is_on.then(Protector::default);
+        Ok(())
+    }
+
+    fn stop_protector(&mut self) -> WorldResult {
+        let now = self.now();
+        self.protector.take().ok_or("no protector runs")?.stop(&mut self.store, now);
+        Ok(())
+    }
+
+    fn store(&mut self, action: StoreAction) -> WorldResult {
+        if action != StoreAction::DeleteNewestSegment {
+            return Err("the simulated store has no volume".into());
+        }
+        let newest = self.store.segments.iter().map(|segment| segment.file.until).max();
+        self.store.segments.retain(|segment| Some(segment.file.until) != newest);
         Ok(())
     }
 

@@ -1,23 +1,12 @@
-//! [`DataChoice`]: the data that a restore asks for.
-
-use std::fmt;
+//! [`Chosen`]: opens the data that a restore asks for.
 
 use super::target::Target;
 use super::{BackupStore, LocalFold};
 use crate::backup::formats::error::not_recorded;
 use crate::backup::history::catalog::BackupCatalog;
 use crate::backup::history::restore_point::{RestorePoint, RestoreTarget};
-use crate::backup::{Backup, BackupError, Branches, DataWarning, FoldRecipe, Moment};
-
-/// The data that a restore asks for.
-#[non_exhaustive]
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum DataChoice {
-    /// The backup with this id.
-    Backup(String),
-    /// A recorded moment. [`Moment::Latest`] and [`Moment::LastGood`] mean a backup if no recording is newer.
-    At(Moment),
-}
+use crate::backup::history::scope::BackupScope;
+use crate::backup::{Backup, BackupError, Branches, DataChoice, DataWarning, FoldRecipe, Moment};
 
 /// A backup or a fold, and the store that reads it.
 #[non_exhaustive]
@@ -32,26 +21,13 @@ pub struct Chosen {
     pub(crate) recipe: Option<FoldRecipe>,
 }
 
-impl DataChoice {
-    /// Returns `true` if the caller wants to lose as little as possible.
-    pub(crate) const fn wants_newest(&self) -> bool {
-        matches!(self, Self::At(Moment::Latest | Moment::LastGood))
-    }
-}
-
-impl Default for DataChoice {
-    fn default() -> Self {
-        Self::At(Moment::Latest)
-    }
-}
-
 impl BackupStore {
     /// Selects the data for a restore: either a stored backup, or a point-in-time snapshot that is
     /// [built on this machine](Self::fold_locally). Writes nothing to the store.
     ///
     /// # Errors
-    /// [`BackupError::DataLost`] for [`Moment::Latest`] after a loss, [`BackupError::NotRecorded`]
-    /// if the store lacks the data, and the errors of [`fold`](Self::fold).
+    /// The [`doubt`](Self::doubt) about [`Moment::Latest`], [`BackupError::NotRecorded`] if the
+    /// store lacks the data, and the errors of [`fold`](Self::fold).
     pub async fn choose(&self, cluster: &str, choice: &DataChoice) -> Result<Chosen, BackupError> {
         let moment = match choice {
             DataChoice::Backup(id) => {
@@ -72,9 +48,29 @@ impl BackupStore {
             DataChoice::At(moment) => *moment,
         };
         match RestoreTarget::of(moment) {
-            Some(restore_target) => Box::pin(self.choose_newest(cluster, restore_target)).await,
+            Some(target) => {
+                Box::pin(self.choose_newest(cluster, target, BackupScope::default())).await
+            }
             None => Ok(self.fold_locally(cluster, moment).await?.into()),
         }
+    }
+
+    /// Returns the error with which [`choose`](Self::choose) would refuse the default, or `None` if
+    /// the newest data are not in doubt. Reads no snapshot and no recorded change, so it misses a
+    /// mass deletion that only the recording has.
+    ///
+    /// | doubt | error | ends with |
+    /// | --- | --- | --- |
+    /// | etcd has lost data | [`BackupError::DataLost`] | a restore, or [`accept_loss`](Self::accept_loss) |
+    /// | most keys were deleted | [`BackupError::MassDeletion`] | the same |
+    /// | two clusters have run under one name | [`BackupError::Refused`] | a restore, or [`accept_branch`](Self::accept_branch) |
+    /// | the newest recorded changes are gone | [`BackupError::Refused`] | a restore, or a new backup |
+    /// | a newer file is unusable | [`BackupError::NewestInDoubt`], [`BackupError::NotRecorded`] | a new backup, or the removal of that file |
+    ///
+    /// # Errors
+    /// [`BackupError::Store`] if the store cannot list its files.
+    pub async fn doubt(&self, cluster: &str) -> Result<Option<BackupError>, BackupError> {
+        Ok(Box::pin(self.catalog(cluster)).await?.choose_by_manifests(RestoreTarget::LATEST).err())
     }
 
     /// Returns the branches of a cluster's backup history, and the data that a restore would
@@ -91,11 +87,12 @@ impl BackupStore {
         &self,
         cluster: &str,
         restore_target: RestoreTarget,
+        scope: BackupScope<'_>,
     ) -> Result<Chosen, BackupError> {
         let mut lists = 0;
         loop {
-            let listed = self.catalog(cluster).await?;
-            match Box::pin(self.choose_among(cluster, &listed, restore_target)).await {
+            let listed = self.catalog(cluster).await?.within(scope);
+            match Box::pin(self.choose_among(cluster, &listed, restore_target, scope)).await {
                 Err(error) if self.is_overtaken(cluster, &listed, &error, &mut lists).await => {}
                 chosen => return chosen,
             }
@@ -107,6 +104,7 @@ impl BackupStore {
         cluster: &str,
         catalog: &BackupCatalog,
         restore_target: RestoreTarget,
+        scope: BackupScope<'_>,
     ) -> Result<Chosen, BackupError> {
         let Some(restore_point) = catalog.choose(restore_target)? else {
             let problem = match catalog.orphan_snapshots.first() {
@@ -120,12 +118,13 @@ impl BackupStore {
                 .map(|backup| self.stored(backup))
                 .ok_or_else(|| not_recorded(problem, None));
         };
-        let mut chosen = self.open_restore_point(catalog, &restore_point).await?;
+        let mut chosen = self.open_restore_point(catalog, &restore_point, scope).await?;
         if let Some(earlier) =
             catalog.before_recorded_deletion(restore_target, &restore_point, &chosen.backup)
         {
-            chosen = self.open_restore_point(catalog, &earlier).await?;
+            chosen = self.open_restore_point(catalog, &earlier, scope).await?;
         }
+        catalog.check_deletion(restore_target, &chosen.backup)?;
         chosen.warnings = catalog.warnings(&chosen.backup, Some(restore_target));
         Ok(chosen)
     }
@@ -134,6 +133,7 @@ impl BackupStore {
         &self,
         catalog: &BackupCatalog,
         restore_point: &RestorePoint<'_>,
+        scope: BackupScope<'_>,
     ) -> Result<Chosen, BackupError> {
         if let Some(recorded_range) = &restore_point.recorded_range {
             self.check_no_rival(catalog, recorded_range, Moment::Latest).await?;
@@ -144,6 +144,10 @@ impl BackupStore {
             && !catalog.recorded(&restore_point.backup.cluster).unusable.is_empty()
         {
             self.check_no_rival(catalog, newest, Moment::Latest).await?;
+        }
+        if scope.needs_attachment && !restore_point.backup.has_attachment() {
+            let target = Target::of_backup(catalog, restore_point.backup);
+            return Ok(Box::pin(self.fold_target(&target, None)).await?.into());
         }
         // A catalog corrects the revision of an empty etcd, but a reader needs the stored manifest.
         let stored = self.get(&restore_point.backup.cluster, restore_point.backup.id()).await?;
@@ -159,14 +163,5 @@ impl BackupStore {
 impl From<LocalFold> for Chosen {
     fn from(LocalFold { store, backup, recipe }: LocalFold) -> Self {
         Self { store, backup, warnings: Vec::new(), recipe: Some(recipe) }
-    }
-}
-
-impl fmt::Display for DataChoice {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Backup(id) => write!(f, "the backup {}", id.escape_debug()),
-            Self::At(moment) => write!(f, "the moment {moment}"),
-        }
     }
 }

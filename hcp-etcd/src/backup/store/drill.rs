@@ -10,15 +10,15 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use etcd_client::{AlarmAction, AlarmOptions, AlarmType, Channel, Client, Error, GetOptions};
+use etcd_client::{Channel, Client, Error, GetOptions};
 use serde::Serialize;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout};
 use tonic::transport::Endpoint;
 
 use crate::counted::counted;
-use crate::health::{Alarm, AlarmKind};
-use crate::snapshot::{RestoreError, RestoreMember, alarms, inspect};
+use crate::health::Alarm;
+use crate::snapshot::{RestoreError, RestoreMember, inspect};
 
 use crate::backup::formats::error::NO_ETCD;
 use crate::backup::{Backup, BackupError, BackupStore, Scratch};
@@ -48,9 +48,9 @@ pub struct Drill {
     /// The time from the beginning of the download to etcd's answer.
     #[serde(rename = "took_ms", with = "crate::time::millis")]
     pub took: Duration,
-    /// The alarms in the backup. A restored etcd refuses writes until they are disarmed.
+    /// The alarms in the backup. A restore leaves them out.
     pub alarms: Vec<Alarm>,
-    /// `true` if etcd accepted a write after the alarms were disarmed. `false` if it requires a password.
+    /// `true` if etcd accepted a write. `false` if it requires a password.
     pub has_written: bool,
 }
 
@@ -91,13 +91,9 @@ impl BackupStore {
         let member = RestoreMember::new("drill", PEER, scratch.path().join("data"));
         let member = member.map_err(RestoreError::from)?;
         Box::pin(self.try_attachment(backup)).await?;
-        self.restore_through(&scratch, backup, &[member]).await?;
+        let alarms = self.restore_through(&scratch, backup, &[member]).await?.alarms;
         let failed =
             |problem| BackupError::Drill { backup: backup.manifest_path().to_string(), problem };
-        let database = scratch.path().join(DATABASE);
-        let alarms = spawn_blocking(move || alarms(&database)).await;
-        let alarms =
-            alarms.map_err(|panic| failed(panic.to_string()))?.map_err(RestoreError::from)?;
         let quota = backup.source().quota.unwrap_or(backup.size + HEADROOM);
         let program = self.programs.join("etcd");
         let mut server = Server::start(&program, &scratch, quota).map_err(|error| {
@@ -105,7 +101,7 @@ impl BackupStore {
             failed(format!("{program}: {error}; {NO_ETCD}"))
         })?;
         let Trial { keys, revision, has_written } =
-            server.try_out(scratch.path(), &alarms).await.map_err(failed)?;
+            server.try_out(scratch.path()).await.map_err(failed)?;
         if keys != backup.keys || revision < backup.revision {
             let problem = format!(
                 "the restored test etcd has {keys} keys at revision {revision}, but the backup has \
@@ -173,14 +169,14 @@ impl Server {
     }
 
     /// Waits until etcd answers, and tries it out.
-    async fn try_out(&mut self, directory: &Path, alarms: &[Alarm]) -> Result<Trial, String> {
+    async fn try_out(&mut self, directory: &Path) -> Result<Trial, String> {
         let socket = format!("unix://{}", directory.join(SOCKET).display());
         let endpoint = Endpoint::from_shared(socket).map_err(|error| error.to_string())?;
         let channel = Channel::Tonic(endpoint.connect_lazy());
         let mut client = Client::from_channel(channel, None).await.map_err(|e| e.to_string())?;
         let deadline = Instant::now() + PATIENCE;
         loop {
-            let problem = match timeout(PATIENCE, disarm_and_count(&mut client, alarms)).await {
+            let problem = match timeout(PATIENCE, count(&mut client)).await {
                 Ok(Ok((keys, revision))) => {
                     write(&mut client).await?;
                     return Ok(Trial { keys, revision, has_written: true });
@@ -219,18 +215,8 @@ impl Server {
     }
 }
 
-/// Returns the number of keys and the revision. With a CORRUPT alarm, etcd would refuse even to count.
-async fn disarm_and_count(client: &mut Client, alarms: &[Alarm]) -> Result<(u64, u64), Error> {
-    for alarm in alarms {
-        let kind = match alarm.kind {
-            AlarmKind::NoSpace => AlarmType::Nospace,
-            AlarmKind::Corrupt => AlarmType::Corrupt,
-            AlarmKind::Other(_) => continue,
-        };
-        let mut member = AlarmOptions::new();
-        member.with_member(alarm.member_id.get());
-        client.alarm(AlarmAction::Deactivate, kind, Some(member)).await?;
-    }
+/// Returns the number of keys and the revision.
+async fn count(client: &mut Client) -> Result<(u64, u64), Error> {
     let answer = client.get("", Some(GetOptions::new().with_all_keys().with_count_only())).await?;
     let revision = answer.header().map_or(0, etcd_client::ResponseHeader::revision);
     Ok((answer.count().unsigned_abs(), revision.unsigned_abs()))
@@ -282,9 +268,7 @@ impl fmt::Display for Drill {
         kinds.iter().try_for_each(|kind| {
             write!(
                 f,
-                "\n  ALARM {kind}: the backup has this alarm, \
-            which the drill cleared in its test etcd; after a real restore, etcd refuses writes \
-            until `etcdctl alarm disarm`"
+                "\n  ALARM {kind}: etcd had this alarm at the backup; a restore leaves it out"
             )
         })
     }

@@ -164,22 +164,6 @@ impl BackupStore {
         Ok(reading.await.map_err(|panic| unusable_file(&self.scratch)(panic.into()))??)
     }
 
-    /// Restores a backup into the data directories of **all** members.
-    /// [`snapshot::restore`](crate::snapshot::restore) describes the details.
-    ///
-    /// Dropping the future stops the restore. If the restore has already begun to replace data, the
-    /// replacement is finished first, which takes a moment.
-    ///
-    /// # Errors
-    /// [`BackupError`] if the backup cannot be read, or a member's data cannot be written.
-    pub async fn restore(
-        &self,
-        backup: &Backup,
-        members: &[RestoreMember],
-    ) -> Result<Restored, BackupError> {
-        self.restore_through(&self.scratch()?, backup, members).await
-    }
-
     pub(in crate::backup) async fn restore_through(
         &self,
         scratch: &Scratch,

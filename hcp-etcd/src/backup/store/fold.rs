@@ -110,16 +110,21 @@ impl BackupStore {
                         "a stored point-in-time backup is damaged, so a new one is now built \
                          automatically for the same revision");
                 }
-                checked => return checked.map(|_| earlier.clone()),
+                checked => {
+                    catalog.check_deletion_at(moment, earlier)?;
+                    return checked.map(|_| earlier.clone());
+                }
             }
         }
         let _turn = self.turns.acquire().await;
-        let (mut backup, snapshot) = Box::pin(self.build(&target, OldValues::Dropped)).await?;
         let mut store = self.clone();
         if bases.iter().any(|base| base.is_encrypted()) {
             store.codec.keep_encrypting();
         }
-        store.check_writable().await?;
+        let cluster = bases.first().map_or("", |base| &base.cluster);
+        let store = store.writer(cluster).await?;
+        let (mut backup, snapshot) = Box::pin(self.build(&target, OldValues::Dropped)).await?;
+        catalog.check_deletion_at(moment, &backup)?;
         if let Some(sealed) = self.inherit_attachment(&target, &mut backup).await? {
             self.put_file(sealed, Encoding::default(), &backup.attachment_path()).await?;
         }
@@ -180,8 +185,11 @@ impl BackupStore {
         let mut lists = 0;
         let (backup, Verified { file, .. }) = loop {
             let listed = self.catalog(cluster).await?;
-            let building =
-                async { self.build(&self.target(&listed, moment).await?, OldValues::Kept).await };
+            let building = async {
+                let built =
+                    self.build(&self.target(&listed, moment).await?, OldValues::Kept).await?;
+                listed.check_deletion_at(moment, &built.0).map(|()| built)
+            };
             match Box::pin(building).await {
                 Err(error) if self.is_overtaken(cluster, &listed, &error, &mut lists).await => {}
                 built => break built?,
@@ -240,7 +248,7 @@ impl BackupStore {
         let mut foreign_bases = target.foreign.clone();
         let mut problem = None;
         for &base in &target.bases {
-            let (unused, error) = match self.open_base(base, target.chain).await {
+            let (unused, error) = match self.open_base(base, &target.chain).await {
                 Ok(Some(fold)) => {
                     let (reached, time) = (base.revision, base.time);
                     let (mark, seams) = Default::default();

@@ -32,6 +32,7 @@ pub(in crate::backup) struct Found {
     /// The backups, the newest first.
     pub(in crate::backup) backups: Vec<Backup>,
     pub(super) acceptance: Option<Acceptance>,
+    chosen: ChosenClusters,
     /// The manifests that cannot be used, or whose snapshot is missing or incomplete.
     unusable: Vec<Path>,
     pub(super) flawed: Vec<Flawed>,
@@ -43,11 +44,14 @@ pub(in crate::backup) struct Found {
 impl Found {
     /// Fails if another attempt may read a manifest.
     pub(super) fn into_listing(self) -> Result<Listing, BackupError> {
-        let Self { files, backups, acceptance, flawed, errors, unread, .. } = self;
+        let Self { files, backups, acceptance, chosen, flawed, errors, unread, .. } = self;
         let mut orphan_snapshots = orphan_snapshots(&files);
         orphan_snapshots.retain(|orphan| !flawed.iter().any(|entry| is_about(entry, orphan)));
         let passing = errors.into_iter().find(BackupError::is_retryable);
-        passing.map_or(Ok(Listing { backups, flawed, orphan_snapshots, unread, acceptance }), Err)
+        let restores = Vec::new();
+        let listing =
+            Listing { backups, flawed, orphan_snapshots, unread, acceptance, chosen, restores };
+        passing.map_or(Ok(listing), Err)
     }
 
     /// Returns `true` if there is a manifest with this name, even if it cannot be used.
@@ -81,7 +85,7 @@ impl BackupStore {
     /// # async fn example(store: hcp_etcd::backup::BackupStore) -> Result<(), hcp_etcd::backup::BackupError> {
     /// let listing = store.listing("clusters/prod").await?;
     /// listing.flawed.iter().for_each(|entry| eprintln!("warning: {entry}"));
-    /// let newest = listing.newest()?; // fails if a flawed entry may be newer, or etcd has lost data
+    /// let newest = listing.newest()?; // fails if the newest backup is in doubt
     /// # Ok(()) }
     /// ```
     ///
@@ -91,7 +95,9 @@ impl BackupStore {
     pub async fn listing(&self, cluster: &str) -> Result<Listing, BackupError> {
         let found = self.find(cluster).await?;
         self.signatures.notice(&found.files);
-        let mut listing = found.into_listing()?;
+        let restores = Box::pin(self.finished_restores(cluster, &found.files)).await?;
+        let mut listing = Listing { restores, ..found.into_listing()? };
+        place_undated_imports(&mut listing.backups);
         listing.backups.extend(self.unstored_backup(cluster).cloned());
         Ok(listing)
     }
@@ -244,9 +250,11 @@ impl BackupStore {
             }
             unusable.push(path);
         }
-        // Imports without a time are in the order of their names, which have the time of the import.
-        backups.sort_by_cached_key(|it| {
-            Reverse((!it.is_from_future(now) && it.folded.is_none(), it.time, it.file.clone()))
+        // Imports without a time are in the order of their revisions, and then of their import.
+        backups.sort_by_cached_key(|backup| {
+            let counts = !backup.is_from_future(now) && backup.folded.is_none();
+            let revision = if backup.has_time() { 0 } else { backup.revision };
+            Reverse((counts, backup.time, revision, backup.file.clone()))
         });
         let acceptance = self.acceptance(cluster, &files).await;
         let steps = self.clock_steps(&files).await;
@@ -254,12 +262,12 @@ impl BackupStore {
             errors.push(error);
             ChosenClusters::default()
         });
-        BackupCatalog { steps, acceptance, chosen, ..BackupCatalog::default() }
+        BackupCatalog { steps, acceptance, chosen: chosen.clone(), ..BackupCatalog::default() }
             .mark(&mut backups, |backup| backup.is_from_future(now));
         flawed.extend(lost_manifest(cluster, &files, now));
         flawed.sort_by(|a, b| b.manifest.cmp(&a.manifest));
         self.forget_small(&files, &unusable);
-        Found { files, backups, acceptance, unusable, flawed, errors, unread }
+        Found { files, backups, acceptance, chosen, unusable, flawed, errors, unread }
     }
 
     /// Returns the backup without its attachment if that is lost. The snapshot is still of use.
@@ -269,6 +277,19 @@ impl BackupStore {
             backup.unsaved_keys = self.unsaved(&backup);
         }
         backup
+    }
+}
+
+/// Moves each import without a time before the backups with lower revisions. The first backup keeps
+/// its place, because a revision alone does not prove that data are newer.
+fn place_undated_imports(backups: &mut [Backup]) {
+    for index in 1..backups.len() {
+        let import = &backups[index];
+        if !import.has_time() {
+            let lower = backups[1..index].iter().rev();
+            let passed = lower.take_while(|other| other.revision < import.revision).count();
+            backups[index - passed..=index].rotate_right(1);
+        }
     }
 }
 

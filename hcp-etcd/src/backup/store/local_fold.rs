@@ -106,7 +106,8 @@ impl BackupStore {
     ) -> Result<LocalFold, BackupError> {
         match wanted {
             Wanted::Moment(moment) => {
-                self.fold_target(&self.target(catalog, moment).await?, None).await
+                let fold = self.fold_target(&self.target(catalog, moment).await?, None).await?;
+                catalog.check_deletion_at(moment, &fold.backup).map(|()| fold)
             }
             Wanted::Again(recipe) => self.fold_target(&recipe.target(catalog)?, Some(recipe)).await,
         }
@@ -162,6 +163,11 @@ impl BackupStore {
         Some(&self.unstored.as_ref()?.backup).filter(|backup| backup.cluster == cluster)
     }
 
+    /// Returns the way to this backup, if the backup is the local fold.
+    pub(in crate::backup) fn recipe_of(&self, backup: &Backup) -> Option<&FoldRecipe> {
+        self.unstored.as_ref().filter(|fold| fold.backup.path() == backup.path())?.recipe.as_ref()
+    }
+
     /// Returns the file of this backup, if the backup is the local fold.
     pub(super) fn unstored_snapshot(&self, backup: &Backup) -> Option<Arc<File>> {
         let fold = self.unstored.as_ref().filter(|fold| fold.backup.path() == backup.path())?;
@@ -190,11 +196,14 @@ impl BackupStore {
 
 impl FoldRecipe {
     fn target<'a>(&self, catalog: &'a BackupCatalog) -> Result<Target<'a>, BackupError> {
-        let recorded_range = catalog.recorded_range_of(self).ok_or_else(|| {
-            let problem = format!("the store no longer has revision {}", self.revision);
-            not_recorded(problem, None)
-        })?;
-        let mut target = Target::new(catalog, &recorded_range, self.revision);
+        let mut target = match (catalog.recorded_range_of(self), catalog.unchanged_base_of(self)) {
+            (Some(recorded_range), _) => Target::new(catalog, &recorded_range, self.revision),
+            (None, Some(base)) => Target::of_backup(catalog, base),
+            (None, None) => {
+                let problem = format!("the store no longer has revision {}", self.revision);
+                return Err(not_recorded(problem, None));
+            }
+        };
         target.bases.sort_by_key(|base| base.id() != self.base);
         target.whole = self.whole.as_ref().and_then(|id| {
             catalog.backups.iter().find(|backup| backup.id() == id).or(target.whole)

@@ -15,18 +15,18 @@ use crate::backup::{Backup, BackupError};
 use crate::clock::{Clock as _, SystemClock};
 
 impl BackupStore {
-    /// Declares that etcd's current data is correct, although a backup has detected a data loss or
-    /// the deletion of most keys. Restores then choose the newest backup by default again. The last
+    /// Declares that etcd's current data is correct, although the store shows a data loss or
+    /// the deletion of most keys. Restores then choose the newest data by default again. The last
     /// backup from before the loss is kept. You do not need to call this after a restore.
     ///
     /// # Errors
     /// [`BackupError`] if the store fails, has no backup of the cluster, or needs a signing key.
     pub async fn accept_loss(&self, cluster: &str) -> Result<(), BackupError> {
         self.signatures.check_writable()?;
-        let newest = self.newest_taken(cluster, None).await?.ok_or_else(|| {
+        let catalog = Box::pin(self.catalog(cluster)).await?;
+        let acceptance = catalog.accepting(SystemClock.now()).ok_or_else(|| {
             BackupError::Config(format!("the store has no backup of {cluster}; check the name"))
         })?;
-        let acceptance = Acceptance { until: newest.time, at: SystemClock.now() };
         self.put_record(&acceptance_path(cluster), &acceptance).await
     }
 

@@ -121,9 +121,9 @@ pub(super) async fn place(
         warn!(
             cluster,
             backup = new.id(),
-            "this etcd is a copy (restored beside the original), so no restore chooses its backups \
-             by default; back it up under another name, or, if the copy is now the production \
-             cluster, declare that with `hcpctl backup accept`"
+            "another etcd is backed up under this name, so no restore chooses this backup by \
+             default; use another name, or, if this etcd is the production cluster, declare that \
+             with `hcpctl backup accept`"
         );
     } else if let Some(loss) = new.open_loss() {
         warn!(cluster, "{loss}");

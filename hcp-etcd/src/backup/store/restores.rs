@@ -13,7 +13,6 @@ use crate::backup::formats::manifest::directory;
 use crate::backup::formats::run::{DataPlace, Run, SharedRun};
 use crate::topology::MemberName;
 
-#[cfg(feature = "kube")]
 const RECORD_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(10);
 /// The number of restores that count for the choice of data.
 const REMEMBERED: usize = 8;
@@ -114,7 +113,6 @@ impl BackupStore {
 
     /// Does the same as [`record_restore`](Self::record_restore), and returns a warning if that
     /// fails. A full or read-only store must not keep etcd down.
-    #[cfg(feature = "kube")]
     pub(crate) async fn try_record_restore(
         &self,
         cluster: &str,
@@ -131,7 +129,6 @@ impl BackupStore {
     }
 
     /// Records a restore that one process has carried out for all members.
-    #[cfg(feature = "kube")]
     async fn record_restore(
         &self,
         cluster: &str,
@@ -183,7 +180,6 @@ impl BackupStore {
 }
 
 /// Returns the warning for a restore that has no record, and logs that warning.
-#[cfg(feature = "kube")]
 pub(crate) fn unrecorded(problem: &str) -> String {
     const WARNING: &str = "this restore could not be recorded in the backup store, so the store does not know of this restore until the next backup; take a backup soon";
     warn!(target: "hcp_etcd::unchecked", problem, "{WARNING}");
@@ -217,7 +213,6 @@ fn mark_path(cluster: &str, number: u32, member: &MemberName) -> Path {
 }
 
 #[cfg(test)]
-#[cfg(feature = "kube")]
 mod tests {
     use super::*;
 

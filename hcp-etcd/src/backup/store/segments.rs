@@ -222,6 +222,7 @@ impl BackupStore {
         &self,
         cluster: &str,
     ) -> Result<BackupCatalog, BackupError> {
+        self.check_present().await?;
         let root = chains_of(cluster);
         let listed: Vec<_> =
             self.ask("list", &root, self.objects.list(Some(&root)).try_collect()).await?;

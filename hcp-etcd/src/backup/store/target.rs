@@ -1,5 +1,6 @@
 //! [`Target`]: finds the chain and the revision of a moment, or the reason why they are in doubt.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
@@ -7,7 +8,7 @@ use object_store::path::Path;
 
 use super::BackupStore;
 use crate::backup::formats::batch::Arrived;
-use crate::backup::formats::chain::{Chain, SegmentFile};
+use crate::backup::formats::chain::{Chain, ChainId, SegmentFile};
 use crate::backup::formats::error::not_recorded;
 use crate::backup::history::catalog::{BackupCatalog, RecordedRange};
 use crate::backup::history::timeline::{self, Arrivals, Cause, Doubt};
@@ -18,7 +19,7 @@ const MOST_DOUBTS: usize = 1000;
 
 /// A revision of a chain, and the backups that a fold of it can use.
 pub(super) struct Target<'a> {
-    pub(super) chain: &'a Chain,
+    pub(super) chain: Cow<'a, Chain>,
     pub(super) revision: u64,
     /// The backups to build on, the best first.
     pub(super) bases: Vec<&'a Backup>,
@@ -45,12 +46,8 @@ impl<'a> Target<'a> {
         bases.retain(|base| (recorded_range.base.revision..=revision).contains(&base.revision));
         bases.reverse();
         // After a gap, the chain begins with a backup of etcd alone.
-        let earlier = catalog.backups.iter().filter(|backup| {
-            backup.imported.is_none()
-                && backup.openshift_id == recorded_range.base.openshift_id
-                && backup.time <= recorded_range.base.time
-        });
-        let whole = bases.iter().copied().chain(earlier).find(|backup| backup.has_attachment());
+        let whole = bases.iter().copied().find(|backup| backup.has_attachment());
+        let whole = whole.or_else(|| catalog.whole_backup_for(recorded_range.base));
         let is_foreign = |backup: &&Backup| {
             backup.loss.is_some()
                 && recorded_range.chain.has_base(backup)
@@ -61,7 +58,18 @@ impl<'a> Target<'a> {
         };
         let foreign =
             catalog.backups.iter().filter(is_foreign).map(|it| it.id().to_owned()).collect();
-        Self { chain: recorded_range.chain, revision, bases, foreign, whole }
+        Self { chain: Cow::Borrowed(recorded_range.chain), revision, bases, foreign, whole }
+    }
+
+    /// Returns the target without any change, which only gives a backup the objects of an earlier one.
+    pub(super) fn of_backup(catalog: &'a BackupCatalog, backup: &'a Backup) -> Self {
+        Self {
+            chain: Cow::Owned(Chain::new(ChainId::of(backup), Vec::new())),
+            revision: backup.revision,
+            bases: vec![backup],
+            foreign: Vec::new(),
+            whole: catalog.whole_backup_for(backup),
+        }
     }
 }
 

@@ -205,7 +205,8 @@ impl Protector {
 
     /// Protects etcd until `stop` is cancelled. While etcd or the store is down, the protector
     /// keeps retrying, and is not ready. On shutdown, the protector stores the last writes, and
-    /// gives a running backup 15 seconds to finish.
+    /// gives a running backup 15 seconds to finish. [`Protection::is_complete`] says if both have
+    /// worked.
     ///
     /// # Errors
     /// [`ProtectError`] if retrying cannot help, because settings, credentials or permissions are
@@ -223,7 +224,8 @@ impl Protector {
         self.state.publish(Protection::default());
         let protecting = async {
             while let Some(client) = stop.run_until_cancelled(self.connect()).await {
-                Box::pin(self.guard(client?, &metrics, &stop)).await?;
+                let is_complete = Box::pin(self.guard(client?, &metrics, &stop)).await?;
+                self.state.note_end(is_complete && stop.is_cancelled());
             }
             Ok(())
         };

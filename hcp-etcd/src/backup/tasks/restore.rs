@@ -1,5 +1,6 @@
 //! The parts that the restore on hosts and that of a `StatefulSet` share.
 
+mod all_members;
 mod data_dir;
 #[cfg(feature = "kube")]
 pub mod data_path;
@@ -9,6 +10,7 @@ mod host_place;
 mod host_result;
 mod host_run;
 pub(in crate::backup) mod joining;
+mod other_name;
 mod review;
 
 use jiff::Timestamp;
@@ -20,7 +22,9 @@ pub(crate) use self::joining::RestoredData;
 pub(crate) use self::review::{Findings, Review};
 use crate::backup::formats::refusal::RestoreRefusal;
 pub(crate) use crate::backup::formats::run::Run;
+use crate::backup::formats::settings::members_checksum;
 use crate::backup::history::restore_point::RestoreTarget;
+use crate::backup::history::scope::BackupScope;
 use crate::backup::{Backup, BackupError, BackupStore, Chosen, DataChoice, FoldRecipe, Scratch};
 use crate::snapshot::VerifiedSnapshot;
 use crate::topology::{EtcdUrl, MemberName};
@@ -28,6 +32,7 @@ use crate::topology::{EtcdUrl, MemberName};
 /// The data that a restore asks for, and a person's decisions.
 #[non_exhaustive]
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a decision of its own")]
 pub struct RestoreRequest {
     /// The name of the cluster in the store.
     pub cluster: String,
@@ -39,6 +44,8 @@ pub struct RestoreRequest {
     pub anew: bool,
     /// Restores even if a member has newer data. The newer data stay on the member's disk. Default: `false`.
     pub ignore_survivor: bool,
+    /// Restores even if a member has the data of another name in the store. Default: `false`.
+    pub replace_other: bool,
     /// Restores a copy that runs beside the original, as for a rehearsal. Nothing is written to the
     /// store, and backups of the copy change no default of the original. Default: `false`.
     pub is_copy: bool,
@@ -62,6 +69,7 @@ impl RestoreRequest {
             data: DataChoice::default(),
             anew: false,
             ignore_survivor: false,
+            replace_other: false,
             is_copy: false,
         }
     }
@@ -110,6 +118,23 @@ impl Run {
 }
 
 impl Source {
+    /// Returns the names of the members that were learners. Before 3.5.24, etcd may not store a
+    /// promotion, so a mark in the snapshot counts only if the manifest's voters agree.
+    fn learners(&self) -> Vec<String> {
+        let started = || self.snapshot.members.iter().filter(|member| !member.name.is_empty());
+        let marked: Vec<_> = started()
+            .filter(|member| member.is_learner)
+            .map(|member| member.name.clone())
+            .collect();
+        let are_learners = |names: &Vec<String>| {
+            let voters = started().filter(|member| !names.contains(&member.name));
+            let voters = voters.map(|voter| (&voter.name, voter.peer_urls.join(",")));
+            self.backup.members() == Some(members_checksum(voters))
+        };
+        let singles = marked.iter().map(|name| vec![name.clone()]);
+        singles.chain([marked.clone()]).find(are_learners).unwrap_or_default()
+    }
+
     /// Returns a choice that means these data on any host, also after a recorder has stored more.
     fn exact_choice(&self) -> DataChoice {
         match &self.recipe {
@@ -129,7 +154,8 @@ impl Source {
         let Chosen { store, backup, recipe, .. } = match earlier {
             None => match request.restore_target(held) {
                 Some(restore_target) => {
-                    Box::pin(store.choose_newest(cluster, restore_target)).await?
+                    Box::pin(store.choose_newest(cluster, restore_target, BackupScope::default()))
+                        .await?
                 }
                 None => Box::pin(store.choose(cluster, &request.data)).await?,
             },

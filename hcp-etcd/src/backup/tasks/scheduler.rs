@@ -97,6 +97,7 @@ pub struct Backups {
     unpruned: Option<Backup>,
     newest: watch::Sender<Option<Backup>>,
     problem: watch::Sender<Option<Arc<BackupError>>>,
+    abandoned: watch::Sender<bool>,
     #[cfg(feature = "metrics")]
     metrics: Option<OfCluster>,
 }
@@ -126,6 +127,7 @@ impl Backups {
             unpruned: None,
             newest: watch::Sender::new(None),
             problem: watch::Sender::new(None),
+            abandoned: watch::Sender::new(false),
             #[cfg(feature = "metrics")]
             metrics: None,
         }
@@ -257,6 +259,13 @@ impl Backups {
         self.problem.subscribe()
     }
 
+    /// Returns a channel that turns `true` if a [graceful stop](Self::with_graceful_stop) has
+    /// abandoned a running backup.
+    #[must_use]
+    pub fn abandoned(&self) -> watch::Receiver<bool> {
+        self.abandoned.subscribe()
+    }
+
     /// Takes backups until `stop` is cancelled. This abandons a backup that is under way, and another replica takes it.
     ///
     /// # Errors
@@ -282,10 +291,11 @@ impl Backups {
         let mut backoff = FIRST_RETRIES.build();
         let graceful_stop = self.graceful_stop.clone();
         let cluster = self.cluster.clone();
+        let abandoned = self.abandoned.clone();
         let finishing = async {
             let Some((stop, underway)) = &graceful_stop else { return pending().await };
             stop.cancelled().await;
-            underway.finish(&cluster).await;
+            abandoned.send_replace(underway.finish(&cluster).await);
         };
         let working = async {
             loop {

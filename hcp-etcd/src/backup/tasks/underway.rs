@@ -22,16 +22,19 @@ impl Underway {
         RunningBackup(self.0.clone())
     }
 
-    /// Waits until no backup is running, or the grace period is over.
-    pub(super) async fn finish(&self, cluster: &str) {
+    /// Waits until no backup is running, or the grace period is over. Returns `true` if a backup
+    /// is abandoned.
+    pub(super) async fn finish(&self, cluster: &str) -> bool {
         let mut state = self.0.subscribe();
-        if timeout(GRACE, state.wait_for(|is_running| !is_running)).await.is_err() {
+        let is_abandoned = timeout(GRACE, state.wait_for(|is_running| !is_running)).await.is_err();
+        if is_abandoned {
             warn!(
                 name: "backup-abandoned",
                 cluster,
                 "the running backup is abandoned, because it has not finished within the shutdown timeout of {GRACE:?}"
             );
         }
+        is_abandoned
     }
 }
 
@@ -58,7 +61,7 @@ mod tests {
                 drop(running);
             };
             let stop = async {
-                underway.finish("main").await;
+                assert_eq!(underway.finish("main").await, backup_seconds > waited_seconds);
                 began.elapsed()
             };
             assert_eq!(tokio::join!(backup, stop).1.as_secs(), waited_seconds);

@@ -42,7 +42,7 @@ pub(super) async fn binds(
     let restored =
         Box::pin(Source::open(store, request, Some(&journal.run), RestoredData::Absent)).await?;
     let (_scratch, file) = download(etcd, store, &newest.member, *id).await?;
-    let review = Box::pin(Review::new(store, request, &restored, RestoredData::Absent)).await?;
+    let review = Box::pin(Review::new(store, request, &restored, RestoredData::Absent)).await;
     // Unless a loss is proved, the restore is resumed. A resumed last phase loads no data, so it destroys nothing.
     Ok(!Box::pin(review.is_lost_in(&file)).await?)
 }

@@ -69,7 +69,7 @@ pub(super) fn other_cluster(
     (!is_shared && !peer_urls.is_empty()).then_some(DataWarning::OtherCluster { peer_urls })
 }
 
-/// Refuses if a member is a survivor.
+/// Refuses if a member is a survivor, or has the data of another name.
 pub(super) async fn check_members(
     review: &mut Review<'_>,
     etcd: &HostedEtcd,
@@ -85,7 +85,11 @@ pub(super) async fn check_members(
             copy =
                 copied.inspect_err(|error| review.not_compared(member.member.as_str(), error)).ok();
         }
-        review.check_member(member, copy.as_ref().map(|(_, file)| file.as_path())).await?;
+        let database = copy.as_ref().map(|(_, file)| file.as_path());
+        if index == 0 {
+            Box::pin(review.check_name(&member.member, id, database)).await?;
+        }
+        review.check_member(member, database).await?;
     }
     Ok(())
 }
@@ -103,7 +107,7 @@ pub(super) async fn survivor_among(
     let request = RestoreRequest::new(cluster).with_data(DataChoice::At(Moment::LastGood));
     let comparing = async {
         let source = Source::open(store, &request, None, RestoredData::Absent).await?;
-        let mut review = Review::new(store, &request, &source, RestoredData::Absent).await?;
+        let mut review = Review::new(store, &request, &source, RestoredData::Absent).await;
         Ok::<_, BackupError>(check_members(&mut review, etcd, store, &request, answers).await)
     };
     match Box::pin(comparing).await {

@@ -11,7 +11,7 @@ use crate::snapshot::data_dir::{
     DATABASE, MEMBER, free_old_name, is_locked, lacks_log, log_files, nearby_data, set_log_aside,
 };
 use crate::snapshot::latest_revision;
-use crate::snapshot::wal::{name_in, writer_id};
+use crate::snapshot::wal::{name_in, writer};
 use crate::topology::{MemberId, MemberName};
 
 /// The id of a write-ahead log in a `--wal-dir` whose database is gone.
@@ -48,7 +48,7 @@ impl MemberFiles {
 
     /// Returns the id of the member that has written the log.
     pub(super) fn writer(&self) -> Option<MemberId> {
-        writer_id(&self.log()).map(MemberId::new)
+        writer(&self.log()).map(|writer| MemberId::new(writer.member))
     }
 
     /// Refuses a directory that etcd would not use for this member. `others` are the other members.

@@ -11,6 +11,7 @@ use std::time::Duration;
 use crc32c::{crc32c_append, crc32c_combine};
 
 use super::{Member, NewCluster, TERM};
+use crate::snapshot::alarms::ALARMS;
 use crate::snapshot::bucket::{Rows, all_rows, buckets, each_row};
 use crate::snapshot::builder::Builder;
 use crate::snapshot::compare::compaction;
@@ -180,7 +181,8 @@ impl NewCluster {
         let row = |member: &Member| (format!("{:x}", member.id).into_bytes(), member.json());
         match bucket {
             MEMBERS => *rows = self.members.iter().map(row).collect(),
-            REMOVED => rows.clear(),
+            // A database that is still full raises a new alarm.
+            ALARMS | REMOVED => rows.clear(),
             META => rows.extend([
                 (b"consistent_index".into(), self.index().to_be_bytes().into()),
                 (b"scheduledCompactRev".into(), self.raised_row()),

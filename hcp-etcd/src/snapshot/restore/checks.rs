@@ -54,7 +54,8 @@ pub(super) fn check_cluster(
 ) -> Result<Option<Etcdutl>, RestoreError> {
     // The members may have changed since the snapshot, so those in the old data count too.
     let old = here.iter().filter_map(|it| inspect(&it.data_dir.join(MEMBER).join("snap/db")).ok());
-    for listed in std::iter::once(snapshot.members.clone()).chain(old.map(|old| old.members)) {
+    for mut listed in std::iter::once(snapshot.members.clone()).chain(old.map(|old| old.members)) {
+        listed.retain(|old| !old.is_learner || !options.learners.contains(&old.name));
         let others = left_out(&listed, members);
         if !others.is_empty() && !options.others_are_gone {
             return Err(RestoreError::Minority { others });

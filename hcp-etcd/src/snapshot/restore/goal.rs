@@ -5,6 +5,7 @@ use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
 use super::MEMBER;
+use crate::snapshot::alarms::remove_alarms;
 use crate::snapshot::etcdutl::Etcdutl;
 use crate::snapshot::new_cluster::{NewCluster, is_tested};
 use crate::snapshot::restore_error::failed;
@@ -17,6 +18,7 @@ pub(super) struct Goal<'a> {
     pub(super) token: &'a str,
     pub(super) revision: u64,
     pub(super) etcdutl: Option<Etcdutl>,
+    pub(super) has_alarms: bool,
     /// The database of the first member. The other members get copies.
     pub(super) database: Option<PathBuf>,
 }
@@ -71,6 +73,9 @@ impl Goal<'_> {
         let bump = self.revision - self.snapshot.revision;
         etcdutl.restore(&self.snapshot.path, self.members, member, self.token, bump, target)?;
         let snap = target.join(MEMBER).join("snap");
+        if self.has_alarms {
+            remove_alarms(&snap.join("db"))?;
+        }
         self.cluster().prove_database(&self.snapshot, &snap.join("db"))?;
         // Without a raft snapshot, etcd 3.5 never sends its data to a member that joins later. The versions
         // after 3.7 no longer write that file.

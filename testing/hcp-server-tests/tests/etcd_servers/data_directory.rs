@@ -166,7 +166,7 @@ async fn members_of_both_writers_form_one_cluster() {
     let mut etcd = cluster.client(0).await.unwrap();
     assert_eq!(etcd.user_get("user-9").await.unwrap().roles(), ["user-9"]);
     assert_eq!(etcd.leases().await.unwrap().leases().len(), 1);
-    assert_eq!(alarm(&mut etcd, AlarmAction::Deactivate).await, 1);
+    assert_eq!(alarm(&mut etcd, AlarmAction::Get).await, 0);
     check(&cluster, &before).await;
 
     let after = write().await;

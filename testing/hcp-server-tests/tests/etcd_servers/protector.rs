@@ -56,7 +56,7 @@ async fn a_store_that_forbids_deletions_is_a_problem_and_ends_nothing() {
         let deletes = call.method == "DELETE" || call.query.starts_with("delete");
         deletes.then_some(KubeFault::Before(Harm::S3(403, "AccessDenied")))
     });
-    let store = BackupStore::s3(s3.config()).unwrap();
+    let store = s3.store();
     let endpoint = cluster.declared(0).client_url.to_string();
     let only_last = r#"{"last": 1, "hourly": 0, "daily": 0, "weekly": 0, "monthly": 0}"#;
     let protector =

@@ -12,8 +12,8 @@ use crate::backup::history::timeline::{Cause, Doubt};
 use crate::backup::{Backup, BackupError, Loss, Moment, Span, Unusable};
 
 impl BackupCatalog {
-    /// Returns the data of a restore, or `None` if the store has no backup. Fails if a file that cannot be
-    /// used may have later data.
+    /// Returns the data of a restore, or `None` if the store has no backup. Fails if they are in doubt.
+    /// A recording can have a mass deletion, so pass the opened data to `check_deletion`.
     pub(in crate::backup) fn choose(
         &self,
         restore_target: RestoreTarget,
@@ -30,6 +30,9 @@ impl BackupCatalog {
                     },
                 )
         });
+        if let (Some(import), Ok(Some(taken))) = (import, &restore_point) {
+            self.check_import(import, taken)?;
+        }
         let restore_point =
             import.map_or(restore_point, |import| Ok(Some(RestorePoint::at(import))));
         let newest = match &restore_point {
@@ -54,13 +57,7 @@ impl BackupCatalog {
     /// Adds a mass deletion before the loss, and the exact name of the data between both events.
     fn explained(&self, loss: &Loss) -> Loss {
         let Some(restore_point) = self.before_loss() else { return loss.clone() };
-        let moment = restore_point.recorded_range.as_ref().map(|own| {
-            // After a loss, the same revision may mean a state of the emptied etcd.
-            let by_revision = Moment::Revision(restore_point.revision);
-            let is_unique = self.find(by_revision).is_ok_and(|it| it.chain.id == own.chain.id);
-            if is_unique { by_revision } else { Moment::Time(restore_point.time()) }
-        });
-        loss.with_deletion_in(restore_point.backup, moment)
+        loss.with_deletion_in(restore_point.backup, self.moment_of(&restore_point))
     }
 
     /// Returns the span that has a moment. For `latest` and `last-good`, the span ends with that moment.
@@ -203,7 +200,7 @@ impl BackupCatalog {
             Unusable::NoBackup(chain.id.directory(&restore_point.backup.cluster).to_string())
                 .to_string()
         } else {
-            return Ok(());
+            return Ok(self.check_last_proof(restore_point)?);
         };
         Err(not_recorded(problem, Some(end)))
     }

@@ -108,3 +108,22 @@ fn latest_is_refused_if_newer_segments_have_lost_their_backup() {
     assert!(!catalog.recorded("clusters/prod").is_whole());
     assert_eq!(answer(&catalog, Moment::Revision(20)), "10 to 20");
 }
+
+#[test]
+fn a_clock_that_jumps_ahead_makes_no_segment_expire() {
+    const HOUR: i64 = 60 * 60;
+    let keep = Duration::from_hours(2);
+    let expired = |catalog: &BackupCatalog, now| {
+        catalog.expired(&catalog.chains[0], catalog.window_start(at(now), keep)).len()
+    };
+    let ten_minutes = |start: i64, revision: u64, count: u64| -> Vec<_> {
+        (1..=count).map(|n| (revision + n, revision + n, start + 600 * n.cast_signed())).collect()
+    };
+    let old = ten_minutes(0, 10, 6);
+    for jump in [3 * HOUR, 10_000 * HOUR] {
+        let after_jump = |new: Files<'_>| store(&[(0, 10), (jump, 16)], &[(0, &old), (1, new)]);
+        assert_eq!(expired(&after_jump(&ten_minutes(jump, 16, 1)), jump + 601), 0);
+        // The old segments still expire, when the new ones fill the window.
+        assert_eq!(expired(&after_jump(&ten_minutes(jump, 16, 13)), jump + 13 * 600 + 1), 6);
+    }
+}

@@ -91,6 +91,8 @@ pub struct Recording {
     pub problem: Option<Arc<BackupError>>,
     /// The refusal of the store to delete old segments. Recording continues, but the store grows.
     pub refused_deletion: Option<Arc<BackupError>>,
+    /// `true` after a stop, if the store has all writes from before it, and no backup was abandoned.
+    pub is_complete: bool,
     /// The start of the watch that has given the proof. One watch sees only one history.
     pub(in crate::backup) watched_since: Option<Timestamp>,
 }
@@ -115,6 +117,8 @@ struct Memory {
     /// The earliest time at which a failure is logged again.
     next_notice: Option<Instant>,
     endurance: Endurance,
+    /// The store that encodes the segments, and the id of the newest backup when it was checked.
+    writer: Option<(BackupStore, Option<String>)>,
 }
 
 impl Recorder {
@@ -217,7 +221,8 @@ impl Recorder {
     }
 
     /// Records until `stop` is cancelled, and then takes up to three seconds to store the last
-    /// writes. The next recorder continues, unless etcd has compacted its history meanwhile.
+    /// writes. [`Recording::is_complete`] says if that has worked. The next recorder continues,
+    /// unless etcd has compacted its history meanwhile.
     ///
     /// # Errors
     /// A [fatal](BackupError::is_fatal) error that has lasted for twelve periods, such as a wrong
@@ -271,10 +276,11 @@ impl Recorder {
                 sleep(self.period).await;
             }
         };
+        let abandoned = OnceLock::new();
         let giving_up = async {
             stop.cancelled().await;
             if let Some(underway) = &self.underway {
-                underway.finish(&self.cluster).await;
+                let _ = abandoned.set(underway.finish(&self.cluster).await);
             }
             sleep(STOP_TIMEOUT).await;
         };
@@ -286,17 +292,18 @@ impl Recorder {
             () = giving_up => Ok(()),
         };
         if let Some(stopped_at) = stopped_at.get() {
-            self.warn_unless_recorded_until(*stopped_at);
+            let is_complete = self.state.borrow().proved >= Some(*stopped_at);
+            if !is_complete {
+                self.warn_of_unrecorded_writes();
+            }
+            let is_complete = is_complete && abandoned.get() != Some(&true);
+            self.state.send_modify(|state| state.is_complete = is_complete);
         }
         ended
     }
 
-    /// `run` returns `Ok` after a stop, so this warning is the only report of unrecorded writes.
-    fn warn_unless_recorded_until(&self, stopped_at: Timestamp) {
+    fn warn_of_unrecorded_writes(&self) {
         let proved = self.state.borrow().proved;
-        if proved >= Some(stopped_at) {
-            return;
-        }
         let cause =
             "the continuous backup was shut down before it could confirm that all changes are \
              stored, so the last writes to etcd may not be recorded"
@@ -372,6 +379,8 @@ impl Recorder {
             loop {
                 let (next, is_last) = (Instant::now() + self.period, stop.is_cancelled());
                 let hash = *witness.borrow();
+                // An idle etcd causes no write that would show this.
+                self.store.check_present().await?;
                 session.prove(hash).await?;
                 self.report(&session.cursor, began);
                 if is_last {
@@ -398,8 +407,9 @@ impl Recorder {
         until: Timestamp,
         witness: Option<HashKv>,
     ) -> Result<(), BackupError> {
-        let sealed =
-            self.store.sealed(chain.directory(&self.cluster), batch, until, witness).await?;
+        let writer = self.memory().writer.as_ref().map(|(writer, _)| writer.clone());
+        let writer = writer.expect("each session begins with the check of the protection");
+        let sealed = writer.sealed(chain.directory(&self.cluster), batch, until, witness).await?;
         let began = Instant::now();
         loop {
             match self.store.put_segment(&sealed).await {

@@ -19,13 +19,14 @@ use crate::{Acceptor, Client, ClusterState, EtcdMetrics, Monitor, MonitorConfig,
 type Reports = Receiver<Option<Arc<Report>>>;
 
 impl Protector {
-    /// Ends after `stop`, after a fatal error, or if a `StatefulSet` has other members.
+    /// Ends after `stop`, after a fatal error, or if a `StatefulSet` has other members. Returns
+    /// `true` if the parts have left no work.
     pub(super) async fn guard(
         &self,
         client: Client,
         metrics: &EtcdMetrics,
         stop: &CancellationToken,
-    ) -> Result<(), ProtectError> {
+    ) -> Result<bool, ProtectError> {
         let Self { store, cluster, .. } = self;
         let stop = &stop.child_token();
         let mut pace = MonitorConfig::default();
@@ -53,7 +54,7 @@ impl Protector {
         let obstacle = Sender::new(None);
         let rollbacks = Sender::new(None);
         let newest = backups.subscribe();
-        let failure = backups.problem();
+        let (failure, abandoned) = (backups.problem(), backups.abandoned());
         let progress = recorder.subscribe();
         let drilled = drills.as_ref().map(Drills::subscribe);
         let backup_metrics = metrics.backup.of_cluster(client.topology().name());
@@ -115,7 +116,8 @@ impl Protector {
                 ending_all(stop, recording),
                 drilling,
             );
-            backed_up.and(streamed).map_err(ProtectError::Backup)
+            backed_up.and(streamed).map_err(ProtectError::Backup)?;
+            Ok(progress.borrow().is_complete && !*abandoned.borrow())
         };
         tokio::select! {
             ended = parts => ended,

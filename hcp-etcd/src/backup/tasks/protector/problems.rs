@@ -28,6 +28,9 @@ pub struct Protection {
     pub is_ready: bool,
     /// All that needs attention.
     pub problems: Vec<Problem>,
+    /// `true` after a stop, if the store has all writes from before it, and no backup was abandoned.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_complete: bool,
 }
 
 /// One problem of a protected etcd.
@@ -109,7 +112,7 @@ impl ProblemReason {
 
 impl Protection {
     pub(super) fn unconnected(error: &DiscoveryError) -> Self {
-        Self { is_ready: false, problems: vec![ProblemReason::EtcdDown.with(error)] }
+        Self { problems: vec![ProblemReason::EtcdDown.with(error)], ..Self::default() }
     }
 }
 
@@ -163,7 +166,7 @@ impl Seen {
             );
             problems.push(Reason::RecordingBehind.with(why));
         }
-        Protection { is_ready, problems }
+        Protection { is_ready, problems, is_complete: false }
     }
 }
 

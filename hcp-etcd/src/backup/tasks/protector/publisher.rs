@@ -28,6 +28,10 @@ impl Publisher {
         }
         self.state.send_if_modified(|state| std::mem::replace(state, next) != *state);
     }
+
+    pub(super) fn note_end(&self, is_complete: bool) {
+        self.state.send_modify(|state| state.is_complete = is_complete);
+    }
 }
 
 impl Drop for Publisher {

@@ -9,8 +9,8 @@ use crate::backup::{DataWarning, RestoreRefusal};
 use crate::snapshot::data_dir::{DATABASE, MEMBER, nearby_data};
 use crate::snapshot::inspect;
 use crate::snapshot::restore::{COPY_MARK, first_revision, ids, restored_by};
-use crate::snapshot::wal::{name_in, writer_id};
-use crate::topology::{EtcdUrl, MemberName};
+use crate::snapshot::wal::{self, name_in};
+use crate::topology::{ClusterId, EtcdUrl, MemberName};
 
 /// The restore that has made the present data of a member.
 #[derive(Debug, Clone)]
@@ -29,7 +29,7 @@ pub struct HostOptions {
     pub member: MemberName,
     /// Its data directory (`etcd --data-dir`).
     pub data_dir: PathBuf,
-    /// All members with their peer URLs. If it is empty, they are those in the backup; a copy then
+    /// All members with their peer URLs. If it is empty, they are the voters in the backup; a copy then
     /// has only this member, at `http://localhost:2380`. Default: empty.
     pub members: Vec<(MemberName, EtcdUrl)>,
     /// The user id and the group id with which etcd runs. `None` takes those of the old data.
@@ -120,7 +120,16 @@ impl HostOptions {
     }
 
     fn writer_id(&self) -> Option<u64> {
-        writer_id(&self.wal_dir.clone().unwrap_or_else(|| self.data_dir.join(MEMBER).join("wal")))
+        Some(self.log_writer()?.member)
+    }
+
+    /// Returns the id of the cluster whose data the member has. Blocks.
+    pub(super) fn cluster_id(&self) -> Option<ClusterId> {
+        Some(ClusterId::new(self.log_writer()?.cluster))
+    }
+
+    fn log_writer(&self) -> Option<wal::Writer> {
+        wal::writer(&self.wal_dir.clone().unwrap_or_else(|| self.data_dir.join(MEMBER).join("wal")))
     }
 
     /// Refuses to put a copy into the directory of another etcd, which would start on the copy's data.

@@ -5,10 +5,9 @@ use std::fmt::Display;
 use jiff::Timestamp;
 
 use crate::backup::formats::run::Run;
-pub use crate::backup::history::backup_history::{
-    BackupHistory, BackupScope, HistoryRecords, NoDefault,
-};
+pub use crate::backup::history::backup_history::{BackupHistory, HistoryRecords, Latest};
 use crate::backup::history::restore_point::RestoreTarget;
+pub use crate::backup::history::scope::BackupScope;
 use crate::backup::store::restores::unrecorded;
 use crate::backup::{Backup, BackupError, BackupStore, Chosen, DataChoice, FoldRecipe, Moment};
 use crate::topology::Topology;
@@ -22,9 +21,12 @@ pub async fn choose_moment(
     cluster: &str,
     moment: Moment,
     is_anew: bool,
+    scope: BackupScope<'_>,
 ) -> Result<Chosen, BackupError> {
     match RestoreTarget::of(moment) {
-        Some(target) => Box::pin(store.choose_newest(cluster, target.begun_anew(is_anew))).await,
+        Some(target) => {
+            Box::pin(store.choose_newest(cluster, target.begun_anew(is_anew), scope)).await
+        }
         None => Box::pin(store.choose(cluster, &DataChoice::At(moment))).await,
     }
 }
@@ -56,18 +58,10 @@ impl FinishedRestore<'_> {
             Ok(topology) => topology.members().iter(),
             Err(problem) => return Some(unrecorded(&problem.to_string())),
         };
-        let (began, above) = Run::start_for(self.revision, self.stopped);
-        let run = Run {
-            began,
-            stopped: None,
-            asked: self.asked.to_string(),
-            backup: self.backup.id().to_owned(),
-            recipe: self.recipe.cloned(),
-            sha256: self.backup.sha256,
-            members: members.map(|it| (it.name.clone(), it.peer_url.clone())).collect(),
-            above,
-        };
-        Box::pin(store.try_record_restore(&self.backup.cluster, &run, self.stopped)).await
+        let members = members.map(|it| (it.name.clone(), it.peer_url.clone())).collect();
+        let Self { backup, recipe, asked, stopped, revision } = self;
+        let run = Run::finished(backup, recipe.cloned(), &asked, members, revision, stopped);
+        Box::pin(store.try_record_restore(&backup.cluster, &run, stopped)).await
     }
 }
 

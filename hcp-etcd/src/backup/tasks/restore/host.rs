@@ -46,11 +46,13 @@ use crate::topology::{EtcdUrl, MemberName};
 ///
 /// [`RestoreRequest`] and [`HostOptions`] change these defaults:
 ///
-/// - The newest data in the store are restored, including recorded changes.
+/// - The newest data in the store are restored, including recorded changes, unless they are
+///   [in doubt](BackupStore::doubt).
 /// - The restore is refused if this host's member has newer data than the store. Only the member's
 ///   database is compared. After a crash, the last acknowledged writes may be only in the
 ///   write-ahead log: such writes cause no refusal, are not restored, and stay with the old data.
-/// - The new cluster has the members and peer URLs that the backup lists.
+/// - The restore is refused if the member has the data of another name in the store.
+/// - The new cluster has the voters and peer URLs that the backup lists, and no learner.
 /// - The new files get the same owner as the old data. Without old data, as on a new disk, you
 ///   must set [`HostOptions::owner`], unless the data directory (or its parent, if the directory
 ///   is missing) belongs to a user other than root, who then becomes the owner.
@@ -121,8 +123,10 @@ impl HostRestore {
         let mut warnings = Vec::new();
         if !is_joining && !request.is_copy && !host.others_are_gone {
             let members = members_of(&request, &host, &source)?;
-            let clusters = old_clusters(&source, last_members);
-            if let Some(peer_urls) = original_beside(store, &request, clusters, &members).await? {
+            let clusters = old_clusters(&source.snapshot, last_members);
+            if let Some(peer_urls) =
+                original_beside(store, &request.cluster, clusters, &members).await?
+            {
                 request.is_copy = true;
                 host.members = members;
                 warnings.push(DataWarning::OldMembersRun { peer_urls });
@@ -130,7 +134,7 @@ impl HostRestore {
         }
         // The record in the store has decided whether its own restore is over.
         let unrecorded = own.as_ref().filter(|_| held == RestoredData::Absent);
-        let mut review = Box::pin(Review::new(store, &request, &source, held)).await?;
+        let mut review = Box::pin(Review::new(store, &request, &source, held)).await;
         let run = match joined {
             Some(run) => run,
             None => {
@@ -320,6 +324,7 @@ impl HostRestore {
             owner: host.owner,
             wal_dir: host.wal_dir.clone(),
             others_are_gone: host.others_are_gone,
+            learners: source.learners(),
             is_copy: self.is_copy,
             above: run.above,
             process_group: source.scratch.process_group(),
@@ -346,17 +351,9 @@ impl fmt::Display for HostRestore {
             );
         }
         self.findings.fmt(f)?;
-        for learner in source.snapshot.members.iter().filter(|member| member.is_learner) {
-            if host.members.is_empty()
-                && run.members.iter().any(|(name, _)| name.as_str() == learner.name)
-            {
-                writeln!(
-                    f,
-                    "warning: {} is a learner in the backup, and becomes a voter in the restored \
-                     cluster; to leave a member out, list only the members to keep in this \
-                     restore's option `initial-cluster`, as NAME=PEER-URL",
-                    learner.name
-                )?;
+        for learner in source.learners() {
+            if run.members.iter().all(|(name, _)| name.as_str() != learner) {
+                writeln!(f, "The learner {learner} is left out; add it again when etcd serves.")?;
             }
         }
         if self.is_copy {

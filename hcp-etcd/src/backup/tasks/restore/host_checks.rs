@@ -5,14 +5,14 @@ use super::host_place::{peer_url_of, running_original, serving_majority};
 use super::{RestoreRequest, Review, Run, Source};
 use crate::backup::formats::settings::members_checksum;
 use crate::backup::{BackupError, BackupStore, DataWarning, RestoreRefusal, Survivor};
-use crate::snapshot::latest_revision;
+use crate::snapshot::{SnapshotContents, latest_revision};
 use crate::topology::{EtcdUrl, MemberName};
 
 /// Returns the peer URLs of an old cluster that runs beside the new `members`. Returns `None` if the
 /// newest backup has those members, because a restore onto the production is no copy.
 pub(super) async fn original_beside(
     store: &BackupStore,
-    request: &RestoreRequest,
+    cluster: &str,
     clusters: Vec<Vec<EtcdUrl>>,
     members: &[(MemberName, EtcdUrl)],
 ) -> Result<Option<Vec<String>>, BackupError> {
@@ -22,7 +22,7 @@ pub(super) async fn original_beside(
         return Ok(None);
     }
     let checksum = members_checksum(members.iter().map(|(name, url)| (name, url)));
-    let newest = Box::pin(store.newest_taken(&request.cluster, None)).await.ok().flatten();
+    let newest = Box::pin(store.newest_taken(cluster, None)).await.ok().flatten();
     Ok(found.filter(|_| newest.is_none_or(|backup| backup.members() != Some(checksum))))
 }
 
@@ -45,7 +45,8 @@ pub(super) async fn still_running(
     }
 }
 
-/// Refuses if the data directory has newer data than the run with this id and first revision.
+/// Refuses if the data directory has the data of another name, or newer data than the run with this
+/// id and first revision.
 pub(super) async fn review_old_data(
     store: &BackupStore,
     review: &mut Review<'_>,
@@ -60,6 +61,9 @@ pub(super) async fn review_old_data(
             return Err(RestoreRefusal::RunIsOlder { run }.into());
         }
         Ok(revision) => {
+            if let Some(id) = host.cluster_id() {
+                Box::pin(review.check_name(&host.member, id, Some(&database))).await?;
+            }
             let survivor = Survivor { member: host.member.clone(), revision };
             review.check_member(survivor, Some(&database)).await?;
         }
@@ -70,10 +74,10 @@ pub(super) async fn review_old_data(
 
 /// Returns the peer URLs of the clusters that may still run: that of the data, and that of the last restore.
 pub(super) fn old_clusters(
-    source: &Source,
+    snapshot: &SnapshotContents,
     last: Option<Vec<(MemberName, EtcdUrl)>>,
 ) -> Vec<Vec<EtcdUrl>> {
-    let mut clusters = vec![source.snapshot.members.iter().filter_map(peer_url_of).collect()];
+    let mut clusters = vec![snapshot.members.iter().filter_map(peer_url_of).collect()];
     clusters.extend(last.map(|members| members.into_iter().map(|(_, url)| url).collect()));
     clusters
 }

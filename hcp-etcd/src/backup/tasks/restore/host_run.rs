@@ -10,8 +10,8 @@ use crate::address::answers;
 use crate::backup::formats::run::SharedRun;
 use crate::backup::{BackupError, BackupStore, RestoreRefusal};
 use crate::clock::{Clock as _, SystemClock};
+use crate::snapshot::RestoreError;
 use crate::snapshot::restore::{above_in, suffix_for};
-use crate::snapshot::{RestoreError, VerifiedSnapshot};
 use crate::topology::{EtcdUrl, MemberName};
 
 /// The end of the id of a copy's run.
@@ -91,14 +91,16 @@ pub(super) fn members_of(
     } else if request.is_copy {
         Ok(vec![(host.member.clone(), DEFAULT_PEER_URL.parse()?)])
     } else {
-        members_in(&source.snapshot)
+        voters_in(source)
     }
 }
 
 /// A member that has never started has no name, and is left out.
-fn members_in(snapshot: &VerifiedSnapshot) -> Result<Vec<(MemberName, EtcdUrl)>, RestoreError> {
-    let started = snapshot.members.iter().filter(|member| !member.name.is_empty());
-    started
+fn voters_in(source: &Source) -> Result<Vec<(MemberName, EtcdUrl)>, RestoreError> {
+    let learners = source.learners();
+    let members = source.snapshot.members.iter();
+    members
+        .filter(|member| !member.name.is_empty() && !learners.contains(&member.name))
         .map(|member| {
             Ok((
                 MemberName::new(&member.name)?,

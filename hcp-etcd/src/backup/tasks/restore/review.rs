@@ -16,14 +16,13 @@ use crate::backup::history::survivor::{SurvivorStatus, before_raise, status_of_o
 use crate::backup::{
     Backup, BackupError, BackupStore, DataWarning, Divergence, RestoreRefusal, Survivor,
 };
-use crate::snapshot::{RestoreError, alarms};
 
 /// The checks that the plans for hosts and for a `StatefulSet` share.
 pub(crate) struct Review<'a> {
-    store: &'a BackupStore,
-    request: &'a RestoreRequest,
+    pub(super) store: &'a BackupStore,
+    pub(super) request: &'a RestoreRequest,
     source: &'a Source,
-    catalog: BackupCatalog,
+    pub(super) catalog: BackupCatalog,
     restore_target: RestoreTarget,
     /// The sample of the source. Only a database with a higher revision needs it.
     sample: Option<Sample>,
@@ -35,7 +34,6 @@ pub(crate) struct Review<'a> {
 pub(crate) struct Findings {
     survivor: Option<Survivor>,
     pub(crate) warnings: Vec<DataWarning>,
-    has_alarm: bool,
 }
 
 impl<'a> Review<'a> {
@@ -45,7 +43,7 @@ impl<'a> Review<'a> {
         request: &'a RestoreRequest,
         source: &'a Source,
         held: RestoredData,
-    ) -> Result<Self, BackupError> {
+    ) -> Self {
         let asked = request.restore_target(held);
         // The first host may have gone back behind the last restore, whatever this member holds.
         let mut restore_target = asked.unwrap_or(RestoreTarget::LATEST);
@@ -64,9 +62,7 @@ impl<'a> Review<'a> {
             Err(error) => review.not_compared(&request.cluster, &error),
         }
         review.findings.warnings.extend(review.catalog.warnings(&source.backup, asked));
-        review.findings.has_alarm =
-            !alarms(&source.snapshot.path).map_err(RestoreError::from)?.is_empty();
-        Ok(review)
+        review
     }
 
     /// Returns the highest revision that the store or the source has.
@@ -192,7 +188,7 @@ impl<'a> Review<'a> {
         Ok(status_of_older(&older, &self.survey(&self.source.snapshot.path, references).await?))
     }
 
-    async fn survey(
+    pub(super) async fn survey(
         &self,
         database: &Path,
         references: Vec<Reference>,
@@ -205,15 +201,6 @@ impl<'a> Review<'a> {
 impl fmt::Display for Findings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.survivor.iter().try_for_each(|survivor| writeln!(f, "warning: {survivor}"))?;
-        self.warnings.iter().try_for_each(|warning| writeln!(f, "warning: {warning}"))?;
-        if self.has_alarm {
-            writeln!(
-                f,
-                "warning: these data have an alarm that was active in etcd at the time of the \
-                 backup, so the restored etcd refuses writes until you disarm the alarm with \
-                 `etcdctl alarm disarm`"
-            )?;
-        }
-        Ok(())
+        self.warnings.iter().try_for_each(|warning| writeln!(f, "warning: {warning}"))
     }
 }
