@@ -19,6 +19,7 @@ mod holdings;
 mod hosts;
 mod judge;
 mod ledger;
+mod mishaps;
 mod play;
 #[cfg(feature = "s3")]
 mod real;
@@ -29,13 +30,13 @@ mod user;
 mod world;
 
 pub use answer::Answer;
-pub use events::{Day, Event, FIRST_HOST_SEED, Settings, Step};
+pub use events::{Day, Event, FIRST_HOST_SEED, FIRST_STATUS_SEED, Settings, Step};
 #[cfg(feature = "s3")]
 pub use real::RealWorld;
 pub use report::{Fault, FaultKind, Report};
 pub use runner::{in_parallel, shrink};
 pub use world::{
     BIRTH_KEY, Change, Choice, Command, Contents, CopyAction, Data, DiskAction, Host, Inventory,
-    Key, Kill, LEASED_KEYS, Mode, Pause, Readiness, Replace, Restore, SPARE_HOST, StoredBackup,
-    StoredSegment, World, WorldResult,
+    Key, Kill, LEASED_KEYS, Mode, Pause, Readiness, Replace, Restore, SPARE_HOST, StoreAction,
+    StoredBackup, StoredSegment, World, WorldResult,
 };

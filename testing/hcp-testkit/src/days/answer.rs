@@ -60,9 +60,19 @@ impl Answer {
         states_doubt(&self.text)
     }
 
-    /// Returns the backup in the hint that declares the original to be the production.
-    pub(super) fn backup_of_original(&self) -> Option<String> {
-        self.value_in_line("hint: if the original is the production", "--backup")
+    /// Returns `true` if the command has failed, or has warned.
+    pub(super) fn has_alarm(&self) -> bool {
+        !self.is_success || self.warnings().next().is_some()
+    }
+
+    /// Returns `true` if the command has not succeeded because a person must decide about the data.
+    pub(super) fn asks_for_decision(&self) -> bool {
+        !self.is_success && self.hint_lines().any(|hint| hint.contains("backup accept"))
+    }
+
+    /// Returns the backups in the hints that declare one of two clusters to be the production.
+    pub(super) fn backups_to_accept(&self) -> Vec<String> {
+        self.hint_lines().filter_map(backup_to_accept).map(str::to_owned).collect()
     }
 
     /// Returns the value of a flag in the first line that has these words.
@@ -74,10 +84,14 @@ impl Answer {
 
     /// Returns the actions of each hint that the user wants to follow.
     pub(super) fn hints(&self, is_wanted: impl Fn(&str) -> bool) -> Vec<Vec<Advice>> {
-        let lines = self.text.lines().map(str::trim_start);
-        let hints = lines.filter(|line| line.starts_with("hint:") || line.starts_with("next:"));
-        let hints = hints.filter(|hint| is_wanted(hint));
+        let hints = self.hint_lines();
+        let hints = hints.filter(|hint| is_wanted(hint) && backup_to_accept(hint).is_none());
         hints.map(|hint| self.advice(hint)).filter(|advice| !advice.is_empty()).collect()
+    }
+
+    fn hint_lines(&self) -> impl Iterator<Item = &str> {
+        let lines = self.text.lines().map(str::trim_start);
+        lines.filter(|line| line.starts_with("hint:") || line.starts_with("next:"))
     }
 
     fn advice(&self, hint: &str) -> Vec<Advice> {
@@ -117,6 +131,11 @@ impl Answer {
 pub(super) fn states_doubt(text: &str) -> bool {
     text.contains("not proved")
         || text.contains("or come from a diverged history, and the store cannot tell which")
+}
+
+fn backup_to_accept(hint: &str) -> Option<&str> {
+    let (_, arguments) = hint.split_once("backup accept")?;
+    words(arguments).skip_while(|word| *word != "--backup").nth(1)
 }
 
 fn words(text: &str) -> impl Iterator<Item = &str> {

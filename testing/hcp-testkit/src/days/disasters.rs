@@ -70,7 +70,7 @@ impl<W: World> Play<'_, W> {
         let is_blank = self.judge.has_blank_backup();
         if is_blank || self.judge.has_outgrown_backup() {
             let is_unprovable = is_blank || self.judge.has_compacted;
-            if is_unprovable && self.run(&Command::Take)?.warnings().next().is_some() {
+            if is_unprovable && self.run(&Command::Take)?.has_alarm() {
                 self.look()?;
                 self.accept()?;
             }
@@ -113,8 +113,10 @@ impl<W: World> Play<'_, W> {
             self.next_host += 1;
             self.on_disks(&self.hosts.clone(), DiskAction::Wipe)?;
         }
-        let knows_of_loss =
-            self.judge.loss.is_some() && !self.judge.has_cleaned_up && self.dice.percent(60);
+        let knows_of_loss = self.judge.loss.is_some()
+            && !self.judge.has_cleaned_up
+            && !self.settings.reads_only_status
+            && self.dice.percent(60);
         let choice = if knows_of_loss { Choice::LastGood } else { Choice::Latest };
         self.recover(Restore { choice, ..Restore::default() })
     }
@@ -151,7 +153,7 @@ impl<W: World> Play<'_, W> {
     }
 
     /// The user goes on with the result of this restore, whatever it is.
-    fn recover(&mut self, flags: Restore) -> Played {
+    pub(super) fn recover(&mut self, flags: Restore) -> Played {
         self.restore(flags)?;
         let keeps_deletion = self.judge.is_after_deletion(self.judge.ledger.head());
         self.judge.close_loss();
@@ -177,7 +179,11 @@ impl<W: World> Play<'_, W> {
         }
         self.copied = None;
         self.look()?;
-        let attempt = self.follow_hints(flags)?;
+        let attempt = if self.settings.reads_only_status {
+            self.follow_exit_statuses(flags)?
+        } else {
+            self.follow_hints(flags)?
+        };
         let started = self.world.now();
         self.world.start(&self.hosts)?;
         let served: Result<Vec<_>, _> =

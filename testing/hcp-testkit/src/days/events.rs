@@ -27,6 +27,8 @@ pub struct Settings {
     pub is_s3: bool,
     /// `true` if the application writes the [`BIRTH_KEY`](super::BIRTH_KEY).
     pub is_kubernetes: bool,
+    /// `true` if the user reads nothing after the exit status 0.
+    pub reads_only_status: bool,
     /// `--keep-last`
     pub keep_last: usize,
     /// `--keep-daily`. No other rule keeps a backup.
@@ -115,12 +117,34 @@ pub enum Event {
     RestoreByHand,
     /// The user deletes most keys on purpose, and writes others. Then etcd starts empty, and the user restores.
     CleanUpAndLoss,
+    /// The user restores onto a new host. The old hosts boot again, and their cron job takes one backup.
+    OldHostReturns,
+    /// The volume of the store is gone for a while, and leaves its empty mount point.
+    Unmount,
+    /// The user takes a backup into an encrypted store, and forgets the key.
+    ForgetKey,
+    /// The protector is stopped, and somebody deletes its newest segment. The user often restores then.
+    DeleteSegment,
 }
 
 use Event as E;
 
 /// From this seed on, days also have lost members, copies, and restores by hand. Lower seeds keep the days that have found a fault.
 pub const FIRST_HOST_SEED: u64 = 1_000_000;
+/// From this seed on, the user reads only exit statuses, and days also have an old host that returns,
+/// an unmount, a forgotten key and a deleted segment.
+pub const FIRST_STATUS_SEED: u64 = 10_000_000;
+
+const MISHAPS: &[&[Event]] = &[
+    &[E::OldHostReturns, E::Wiped],
+    &[E::OldHostReturns, E::Write, E::Backup],
+    &[E::OldHostReturns],
+    &[E::Unmount],
+    &[E::ForgetKey],
+    &[E::Unmount, E::ForgetKey],
+    &[E::DeleteSegment],
+    &[E::DeleteSegment, E::Settle],
+];
 
 const ON_HOSTS: &[&[Event]] = &[
     &[E::MemberLost],
@@ -176,15 +200,18 @@ impl Day {
             is_encrypted: dice.percent(35),
             is_s3: dice.percent(15),
             is_kubernetes: dice.percent(25),
+            reads_only_status: seed >= FIRST_STATUS_SEED,
             keep_last: dice.pick(&[1, 1, 2, 3]),
             keep_daily: dice.pick(&[0, 0, 2]),
         };
         let disasters = dice.pick(&[0, 2, 2, 2, 2, 3]);
         let mut events = ordinary(if disasters == 0 { 7 } else { 3 }, &mut dice);
         events.extend(on_hosts(seed, &mut dice));
+        events.extend(mishap(seed, disasters, &mut dice));
         for number in 0..disasters {
             if number > 0 {
                 events.extend(on_hosts(seed, &mut dice));
+                events.extend(mishap(seed, disasters, &mut dice));
             }
             events.extend(disaster(&mut dice));
             // Otherwise, the next disaster comes before the next backup.
@@ -205,6 +232,10 @@ fn ordinary(count: usize, dice: &mut Dice) -> Vec<Event> {
 fn on_hosts(seed: u64, dice: &mut Dice) -> Vec<Event> {
     let count = if seed < FIRST_HOST_SEED { 0 } else { 1 + dice.below(2) };
     (0..count).flat_map(|_| dice.pick(ON_HOSTS)).copied().collect()
+}
+
+fn mishap(seed: u64, disasters: usize, dice: &mut Dice) -> &'static [Event] {
+    if seed < FIRST_STATUS_SEED || disasters == 0 { &[] } else { dice.pick(MISHAPS) }
 }
 
 fn disaster(dice: &mut Dice) -> Vec<Event> {

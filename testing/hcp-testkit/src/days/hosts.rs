@@ -12,7 +12,7 @@ use super::{
 /// report a stopped peer as active for 15 seconds, and the status then says `not checked`.
 const STATUS_ATTEMPTS: usize = 60;
 /// A key that only the copy has.
-const KEY_OF_COPY: usize = 80_000;
+pub(super) const KEY_OF_COPY: usize = 80_000;
 
 /// The etcd on the spare host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -156,7 +156,7 @@ impl<W: World> Play<'_, W> {
         self.world.copy(CopyAction::Put(KEY_OF_COPY, self.judge.ledger.fresh_number()))?;
         self.judge.has_backup_of_copy = true;
         let taken = self.run(&Command::TakeCopy)?;
-        if !taken.is_success {
+        if !taken.is_success && !taken.asks_for_decision() {
             self.judge.report(FaultKind::NoProtection, taken.text);
         } else if taken.text.contains("has lost data") && !may_have_lost {
             self.judge.report(FaultKind::FalseAlarm, taken.text);

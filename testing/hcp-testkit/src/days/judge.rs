@@ -32,6 +32,10 @@ pub(super) struct Judge {
     survivors: BTreeMap<String, StateId>,
     /// The good state that the store had, and that the last restore has left out.
     left_out: Option<StateId>,
+    /// The newest write that the store had before somebody has deleted a file.
+    pub(super) deleted: Option<StateId>,
+    /// The number of times that the user has accepted a loss.
+    pub(super) acceptances: usize,
     pub(super) disasters: usize,
     pub(super) has_compacted: bool,
     pub(super) has_replaced_keys: bool,
@@ -58,7 +62,7 @@ pub(super) struct OpenLoss {
     good: StateId,
     /// The state right after a mass deletion.
     deletion: Option<StateId>,
-    /// `true` once `backup take` has warned.
+    /// `true` once `backup take` has failed because of the loss.
     is_reported: bool,
     /// `true` once the product has said that it cannot tell.
     is_doubted: bool,
@@ -99,12 +103,19 @@ impl Judge {
 
     /// The user has chosen the line of the newest backup. etcd may have left that line before it stopped.
     pub(super) fn accept(&mut self, now: Timestamp) {
+        self.acceptances += 1;
         let accepted = self.holdings.last_taken().map(|time| self.ledger.head_at(time));
         if let Some(head) = accepted.filter(|head| *head != self.ledger.head()) {
             self.given_up = Some(self.ledger.head());
             self.ledger.return_to(head, now);
         }
         self.close_loss();
+    }
+
+    /// Somebody else has deleted a file, so the store may lack its newest writes.
+    pub(super) const fn note_deleted_file(&mut self) {
+        self.disasters += 1;
+        self.deleted = self.secured.take();
     }
 
     /// Returns `true` if nothing has happened that could excuse a doubt.

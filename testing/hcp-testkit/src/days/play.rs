@@ -1,5 +1,7 @@
 //! [`Play`]: a day in progress. Each action goes to the world and to the judge.
 
+use std::collections::BTreeSet;
+
 use super::dice::Dice;
 use super::hosts::SpareHost;
 use super::judge::Judge;
@@ -31,6 +33,8 @@ pub(super) struct Play<'a, W> {
     /// `true` if a member has other addresses than in some backups.
     pub(super) has_moved_member: bool,
     pub(super) spare: SpareHost,
+    /// The ids of the backups that old hosts have taken after a move.
+    pub(super) of_old_hosts: BTreeSet<String>,
 }
 
 impl Day {
@@ -49,6 +53,7 @@ impl Day {
             mixes_up_hosts: self.seed >= FIRST_HOST_SEED,
             has_moved_member: false,
             spare: SpareHost::Idle,
+            of_old_hosts: BTreeSet::new(),
         };
         if let Err(fault) = play.all(self) {
             play.judge.report(fault.kind, fault.text);
@@ -113,6 +118,10 @@ impl<W: World> Play<'_, W> {
             Event::BackUpCopy => self.back_up_copy(),
             Event::RestoreByHand => self.restore_by_hand(),
             Event::CleanUpAndLoss => self.clean_up_and_lose(),
+            Event::OldHostReturns => self.move_and_boot_old_hosts(),
+            Event::Unmount => self.unmount_store(),
+            Event::ForgetKey => self.forget_key(),
+            Event::DeleteSegment => self.delete_segment(),
             Event::Restore
             | Event::Wiped
             | Event::MajorityWiped
@@ -133,7 +142,11 @@ impl<W: World> Play<'_, W> {
             | Event::LeasesEnd
             | Event::Rehearse
             | Event::RestoreByHand
+            | Event::OldHostReturns
             | Event::Inspect => cause.is_none(),
+            Event::Unmount => cause.is_none() && W::HAS_FILES && !self.settings.is_s3,
+            Event::ForgetKey => cause.is_none() && W::HAS_FILES && self.settings.is_encrypted,
+            Event::DeleteSegment => cause.is_none() && self.settings.has_protector,
             Event::MemberLost => cause.is_none() && self.hosts.len() == 3,
             Event::BackUpCopy => cause.is_none() && self.spare != SpareHost::Idle,
             Event::RolledBack => cause.is_none() && self.copied.is_some(),
@@ -170,7 +183,9 @@ impl<W: World> Play<'_, W> {
         let asked = self.world.now();
         let readiness =
             if self.is_protected { self.world.readiness()? } else { Readiness::default() };
-        self.judge.check_store(&self.world.inventory()?)?;
+        let mut inventory = self.world.inventory()?;
+        inventory.backups.retain(|backup| !self.of_old_hosts.contains(&backup.id));
+        self.judge.check_store(&inventory)?;
         self.judge.check_protector(&readiness, asked);
         Ok(readiness)
     }

@@ -21,7 +21,7 @@ use self::protector::Protector;
 use self::store::Store;
 use super::{
     Answer, Change, Command, Contents, CopyAction, Day, DiskAction, Host, Inventory, Pause,
-    Readiness, Report, Settings, World, WorldResult,
+    Readiness, Report, Settings, StoreAction, World, WorldResult,
 };
 
 /// `--period`. The recorder deletes old segments after every twelve periods.
@@ -94,6 +94,7 @@ impl RealWorld {
 
 impl World for RealWorld {
     const NIGHTS_PER_WEEK: usize = 3;
+    const HAS_FILES: bool = true;
 
     fn now(&mut self) -> Timestamp {
         SystemClock.now()
@@ -145,6 +146,14 @@ impl World for RealWorld {
     fn protect(&mut self, is_on: bool) -> WorldResult {
         self.protector = is_on.then(Protector::new).transpose()?;
         self.supervise()
+    }
+
+    fn stop_protector(&mut self) -> WorldResult {
+        self.protector.take().ok_or("no protector runs")?.stop()
+    }
+
+    fn store(&mut self, action: StoreAction) -> WorldResult {
+        self.program.store.act(action)
     }
 
     fn readiness(&mut self) -> WorldResult<Readiness> {

@@ -31,17 +31,17 @@ pub struct Fault {
 pub enum FaultKind {
     /// The world has failed, so the day proves nothing.
     SetUp,
-    /// 1: After a reported success, etcd does not serve the data of the plan.
+    /// 1: After a reported success, etcd does not serve the data of the plan, or the store lacks the backup.
     FalseSuccess,
     /// 1: A run has refused what its plan had allowed.
     LateRefusal,
-    /// 2: A restore has left writes or users behind, and no plan has warned.
+    /// 2: A restore has left writes or users behind, and the user has not been told.
     SilentLoss,
     /// 2: A default or `last-good` has not given the last good data of the store.
     WrongChoice,
     /// 2: A hint has led to the data from after a loss that the product had reported.
     HarmfulHint,
-    /// 2: A backup from after a loss has caused no warning.
+    /// 2: A backup from after a loss has exited with 0.
     UnnoticedLoss,
     /// 3: The store no longer has the last good data.
     GoodDataDeleted,

@@ -93,23 +93,29 @@ impl<W: World> Play<'_, W> {
 
     /// Runs a command that must work. A second attempt is allowed, because an election can disturb the first.
     pub(super) fn run_job(&mut self, command: &Command) -> Played<Answer> {
-        let mut answer = self.run(command)?;
-        if !answer.is_success {
+        let mut answer = self.run_for_original(command)?;
+        if !answer.is_success && !answer.asks_for_decision() {
             (0..4).try_for_each(|_| self.world.pause(Pause::Period))?;
-            answer = self.run(command)?;
+            answer = self.run_for_original(command)?;
         }
-        self.judge.check_job(command, &answer);
+        self.judge.check_job(command, &answer, self.has_late_volumes);
         Ok(answer)
     }
 
     pub(super) fn back_up(&mut self) -> Played {
         self.look()?;
+        let sent = self.world.now();
         let taken = self.run_job(&Command::Take)?;
-        if taken.is_success && self.judge.expects_alarm() {
+        if (taken.is_success || taken.asks_for_decision()) && self.judge.expects_alarm() {
             let listed = self.run(&Command::List)?;
             self.judge.check_alarm(&taken, &listed);
         }
-        self.look().map(drop)
+        self.look()?;
+        if self.judge.holdings.last_taken() < Some(sent) {
+            self.judge
+                .report(FaultKind::NoProtection, format!("no backup is stored:\n{}", taken.text));
+        }
+        Ok(())
     }
 
     pub(super) fn prune(&mut self) -> Played {

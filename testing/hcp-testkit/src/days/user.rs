@@ -5,15 +5,17 @@ use std::collections::BTreeMap;
 use super::answer::Advice;
 use super::judge::Attempt;
 use super::play::{Play, Played};
-use super::{Answer, Command, FaultKind, Host, Mode, Pause, Restore, World};
+use super::{Answer, Command, FaultKind, Host, Mode, Pause, Restore, SPARE_HOST, World};
 
 /// The number of visits to hosts after which the user gives up.
 const VISITS: usize = 30;
+/// The number of questions about the production that the user answers for one command.
+const QUESTIONS: usize = 4;
 
 impl<W: World> Play<'_, W> {
     /// Goes from host to host until a command says that all members are restored.
     pub(super) fn follow_hints(&mut self, mut flags: Restore) -> Played<Attempt> {
-        let wish = flags.choice.clone();
+        let (wish, accepted) = (flags.choice.clone(), self.judge.acceptances);
         let mut host = self.dice.pick(&self.hosts);
         let mut answers = BTreeMap::new();
         let mut planned = None;
@@ -39,7 +41,15 @@ impl<W: World> Play<'_, W> {
                             format!("all members are called restored, but nothing ran on m{host}");
                         return Err(FaultKind::FalseSuccess.because(text));
                     }
-                    return Ok(Attempt { wish, choice: flags.choice, answers });
+                    let has_accepted = self.judge.acceptances > accepted;
+                    let choice = flags.choice;
+                    return Ok(Attempt {
+                        wish,
+                        choice,
+                        has_accepted,
+                        reads_warnings: true,
+                        answers,
+                    });
                 } else if missing.is_empty() {
                     return Err(FaultKind::NoRestore.because("the answer names no next host"));
                 } else {
@@ -50,6 +60,36 @@ impl<W: World> Play<'_, W> {
                     host = next;
                 }
             }
+        }
+        Err(FaultKind::NoRestore
+            .because(format!("{VISITS} commands have not finished the restore")))
+    }
+
+    /// Types the same line on each host, and reads only the answers that have failed.
+    pub(super) fn follow_exit_statuses(&mut self, mut flags: Restore) -> Played<Attempt> {
+        let (wish, accepted) = (flags.choice.clone(), self.judge.acceptances);
+        flags.members.clone_from(&self.hosts);
+        let hosts = self.dice.shuffled(&self.hosts);
+        let mut answers = BTreeMap::new();
+        let mut host = hosts[0];
+        for _ in 0..VISITS {
+            let answer =
+                self.run_for_original(&Command::Restore(host, Mode::Run, flags.clone()))?;
+            if !answer.is_success {
+                let before = flags.clone();
+                self.answer_refusal(host, &answer, &mut flags)?;
+                if (&flags.choice, flags.anew) != (&before.choice, before.anew) {
+                    answers.clear();
+                }
+                continue;
+            }
+            answers.insert(host, vec![answer]);
+            let Some(next) = hosts.iter().find(|host| !answers.contains_key(host)) else {
+                let has_accepted = self.judge.acceptances > accepted;
+                let choice = flags.choice;
+                return Ok(Attempt { wish, choice, has_accepted, reads_warnings: false, answers });
+            };
+            host = *next;
         }
         Err(FaultKind::NoRestore
             .because(format!("{VISITS} commands have not finished the restore")))
@@ -66,13 +106,34 @@ impl<W: World> Play<'_, W> {
 
     /// Runs a command. If the product asks which etcd is the production, the user answers, and repeats the command.
     pub(super) fn run_for_original(&mut self, command: &Command) -> Played<Answer> {
-        let answer = self.run(command)?;
-        let Some(backup) = answer.backup_of_original().filter(|_| self.judge.has_backup_of_copy)
-        else {
-            return Ok(answer);
-        };
-        self.run_job(&Command::AcceptBranch(backup))?;
-        self.run(command)
+        let mut answer = self.run(command)?;
+        for _ in 0..QUESTIONS {
+            if answer.is_success || !self.judge.has_backup_of_copy {
+                break;
+            }
+            let is_stopped = matches!(command, Command::Restore(host, ..) if *host != SPARE_HOST);
+            let mut question = answer.clone();
+            if !is_stopped
+                && self.own_among(&question)?.is_none()
+                && !question.backups_to_accept().is_empty()
+            {
+                // The production has no backup yet, so the hint asks for one.
+                question = self.run(&Command::Take)?;
+            }
+            let Some(own) = self.own_among(&question)? else { break };
+            self.run_job(&Command::AcceptBranch(own))?;
+            answer = self.run(command)?;
+        }
+        Ok(answer)
+    }
+
+    /// Returns the backup of the production among those that the hints offer to accept.
+    fn own_among(&mut self, question: &Answer) -> Played<Option<String>> {
+        let mut offered = question.backups_to_accept().into_iter().peekable();
+        if offered.peek().is_some() {
+            self.look()?;
+        }
+        Ok(offered.find(|id| self.judge.holdings.backups.iter().any(|(own, _)| own.id == *id)))
     }
 
     fn visit(&mut self, host: Host, is_planned: bool, flags: &Restore) -> Played<Answer> {
@@ -105,8 +166,11 @@ impl<W: World> Play<'_, W> {
 
     fn follow_one_hint(&mut self, host: Host, answer: &Answer, flags: &mut Restore) -> Played {
         // The user reads what each hint promises, and does not want an intended deletion undone.
-        let hints =
-            answer.hints(|hint| !self.judge.has_cleaned_up || !hint.contains("mass deletion"));
+        let has_data = self.judge.disks.contains_key(&host);
+        let hints = answer.hints(|hint| {
+            (!self.judge.has_cleaned_up || !hint.contains("mass deletion"))
+                && (has_data || !hint.contains("if the member still has its data"))
+        });
         if hints.is_empty() {
             return Err(
                 FaultKind::NoRestore.because(format!("no hint to follow:\n{}", answer.text))

@@ -30,6 +30,8 @@ pub const SPARE_HOST: Host = 15;
 pub trait World {
     /// The number of [nights](Pause::Night) that stand for a week.
     const NIGHTS_PER_WEEK: usize;
+    /// `true` if the store has real files, which can be encrypted or unmounted.
+    const HAS_FILES: bool;
 
     /// Returns the time of the clock that the product reads.
     fn now(&mut self) -> Timestamp;
@@ -53,6 +55,10 @@ pub trait World {
     fn has_unstarted_voter(&mut self) -> WorldResult<bool>;
     /// Starts a protector of the running members, or kills it. A supervisor restarts a protector that exits.
     fn protect(&mut self, is_on: bool) -> WorldResult;
+    /// Asks the protector to stop, and waits until it has ended.
+    fn stop_protector(&mut self) -> WorldResult;
+    /// Acts on the store, without the product.
+    fn store(&mut self, action: StoreAction) -> WorldResult;
     /// Asks the protector for its state.
     fn readiness(&mut self) -> WorldResult<Readiness>;
     /// Runs a command of the product.
@@ -102,6 +108,17 @@ pub enum DiskAction {
     Move,
 }
 
+/// An action on the store.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum StoreAction {
+    /// Puts an empty directory in the place of a directory store.
+    Unmount,
+    /// Brings the store back, which hides all that was written meanwhile.
+    Mount,
+    /// Deletes the file with the newest recorded changes.
+    DeleteNewestSegment,
+}
+
 /// An action on the etcd of the [`SPARE_HOST`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CopyAction {
@@ -140,6 +157,8 @@ pub struct Readiness {
 pub enum Command {
     /// `backup take`
     Take,
+    /// `backup take` without `--recipients-file`
+    TakeWithoutKey,
     /// `backup prune`
     Prune,
     /// `backup list`

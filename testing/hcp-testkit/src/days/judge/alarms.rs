@@ -1,4 +1,4 @@
-//! The invariants of warnings and readiness: they are true, and a loss causes a warning.
+//! The invariants of warnings and readiness: they are true, and a backup after a loss does not exit with 0.
 
 use jiff::{SignedDuration, Timestamp};
 
@@ -33,9 +33,19 @@ impl Judge {
         }
     }
 
-    pub(in crate::days) fn check_job(&mut self, command: &Command, answer: &Answer) {
+    /// `has_late_volumes` is `true` if lost data are back, and no backup shows that yet.
+    pub(in crate::days) fn check_job(
+        &mut self,
+        command: &Command,
+        answer: &Answer,
+        has_late_volumes: bool,
+    ) {
         let must_be_calm = self.disasters == 0 || *command == Command::Take && self.loss.is_none();
-        if !answer.is_success {
+        if answer.asks_for_decision() {
+            if must_be_calm || self.loss.is_none() && !has_late_volumes {
+                self.report(FaultKind::FalseAlarm, format!("{command:?} says:\n{}", answer.text));
+            }
+        } else if !answer.is_success {
             self.report(FaultKind::NoProtection, format!("{command:?} fails:\n{}", answer.text));
         } else if let Some(warning) = answer.warnings().next().filter(|_| must_be_calm) {
             self.report(FaultKind::FalseAlarm, format!("{command:?} says: {warning}"));
@@ -52,10 +62,10 @@ impl Judge {
 
     pub(in crate::days) fn check_alarm(&mut self, taken: &Answer, listed: &Answer) {
         let Some(loss) = &mut self.loss else { return };
-        loss.is_reported = taken.warnings().next().is_some();
+        loss.is_reported = !taken.is_success;
         loss.is_doubted |= self.has_compacted && (taken.has_doubt() || listed.has_doubt());
         if !loss.is_reported && !loss.is_doubted {
-            let text = format!("a backup after {:?} gives no warning", loss.cause);
+            let text = format!("a backup after {:?} exits with 0", loss.cause);
             self.report(FaultKind::UnnoticedLoss, text);
         }
     }

@@ -16,8 +16,19 @@ pub(in crate::days) struct Attempt {
     pub(in crate::days) wish: Choice,
     /// The data to which the hints have led.
     pub(in crate::days) choice: Choice,
+    /// `true` if a hint has led the user to accept a loss.
+    pub(in crate::days) has_accepted: bool,
+    /// `false` if the user has read only the refusals.
+    pub(in crate::days) reads_warnings: bool,
     /// The answers of the successful runs on each host.
     pub(in crate::days) answers: BTreeMap<Host, Vec<Answer>>,
+}
+
+impl Attempt {
+    /// Returns `true` unless the user has got the default without a decision.
+    fn is_chosen(&self) -> bool {
+        self.has_accepted || self.choice != Choice::Latest
+    }
 }
 
 /// The warning about a living copy excuses no loss of the original's writes.
@@ -46,13 +57,25 @@ impl Judge {
         let named = Some(self.name_of(restored));
         let answers = attempt.answers.values().flatten();
         let plans: Vec<_> = answers.filter(|plan| plan.named_data() == named).collect();
+        let has_doubt = self.has_compacted && plans.iter().any(|plan| plan.has_doubt());
         if !matches!(attempt.wish, Choice::Backup(_)) {
-            let has_doubt = self.has_compacted && plans.iter().any(|plan| plan.has_doubt());
             self.check_choice(attempt, restored, has_doubt);
         }
         let is_no_excuse = |line: &str| is_about_copy(line) || is_about_unfinished_backup(line);
-        if plans.iter().all(|plan| plan.warnings().all(is_no_excuse)) {
-            self.check_nothing_is_left(restored, &served[0]);
+        let has_warned = !plans.iter().all(|plan| plan.warnings().all(is_no_excuse));
+        let left = self.left_in_store(restored, &served[0]);
+        let untold = if has_warned {
+            // A warning tells nothing to a user who reads only the exit status.
+            left.filter(|_| !attempt.reads_warnings && !attempt.is_chosen() && !has_doubt)
+        } else {
+            left.or_else(|| self.left_on_disks(restored))
+        };
+        let deleted = self.deleted.filter(|had| !self.ledger.includes(restored, *had));
+        let deleted = deleted.filter(|_| !attempt.is_chosen());
+        let deleted = deleted.map(|had| format!("the store had {}", self.ledger.describe(had)));
+        if let Some(left) = untold.or(deleted) {
+            let restored = self.ledger.describe(restored);
+            self.report(FaultKind::SilentLoss, format!("{restored} is restored, but {left}"));
         }
         let best = self.holdings.newest_towards(self.good(), &self.ledger);
         self.left_out = best.filter(|best| !self.ledger.includes(restored, *best));
@@ -88,7 +111,8 @@ impl Judge {
         let Some(best) = self.holdings.newest_towards(self.good(), &self.ledger) else { return };
         let is_reported = self.loss.is_some_and(|loss| loss.is_reported);
         let keeps_deletion = self.is_after_deletion(restored)
-            && [&attempt.wish, &attempt.choice].contains(&&Choice::LastGood);
+            && (attempt.choice == Choice::Latest
+                || [&attempt.wish, &attempt.choice].contains(&&Choice::LastGood));
         if self.ledger.includes(restored, best) && !keeps_deletion {
             return;
         }
@@ -120,23 +144,24 @@ impl Judge {
         );
     }
 
-    fn check_nothing_is_left(&mut self, restored: StateId, served: &Contents) {
+    /// Describes a write or a user that the store has, and the restored data lack.
+    fn left_in_store(&self, restored: StateId, served: &Contents) -> Option<String> {
         let ledger = &self.ledger;
         let heads = [self.good(), ledger.head()].into_iter();
-        let stored = heads.filter_map(|head| self.holdings.newest_towards(head, ledger));
-        let stored = stored.map(|state| ("the store".to_owned(), state));
-        let on_disks = self.disks.iter().map(|(host, state)| (format!("m{host}"), *state));
-        let left = stored.chain(on_disks).find(|(_, state)| !ledger.includes(restored, *state));
-        let writes = left.map(|(place, state)| format!("{place} has {}", ledger.describe(state)));
-
-        let backups = self.holdings.backups.iter().map(|(_, state)| *state);
-        let newest = backups.filter(|state| ledger.is_same_cluster(self.good(), *state)).max();
-        let user = newest.and_then(|id| ledger[id].contents.users.difference(&served.users).next());
-        if let Some(left) = writes.or_else(|| Some(format!("a backup has the user {}", user?))) {
-            let text =
-                format!("{} is restored without a warning, but {left}", ledger.describe(restored));
-            self.report(FaultKind::SilentLoss, text);
+        let mut stored = heads.filter_map(|head| self.holdings.newest_towards(head, ledger));
+        if let Some(state) = stored.find(|state| !ledger.includes(restored, *state)) {
+            return Some(format!("the store has {}", ledger.describe(state)));
         }
+        let backups = self.holdings.backups.iter().map(|(_, state)| *state);
+        let newest = backups.filter(|state| ledger.is_same_cluster(self.good(), *state)).max()?;
+        let user = ledger[newest].contents.users.difference(&served.users).next()?;
+        Some(format!("a backup has the user {user}"))
+    }
+
+    fn left_on_disks(&self, restored: StateId) -> Option<String> {
+        let mut disks = self.disks.iter();
+        let (host, state) = disks.find(|(_, state)| !self.ledger.includes(restored, **state))?;
+        Some(format!("m{host} has {}", self.ledger.describe(*state)))
     }
 
     /// Checks the plan of a default restore at a time when the store has all writes.

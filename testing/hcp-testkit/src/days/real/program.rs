@@ -54,6 +54,9 @@ impl Program {
             Command::Take => {
                 (format!("backup take main --endpoints={}", members.endpoints()), RECIPIENTS)
             }
+            Command::TakeWithoutKey => {
+                (format!("backup take main --endpoints={}", members.endpoints()), "")
+            }
             Command::Prune => (format!("backup prune main --yes {}", self.retention()), ""),
             Command::List => ("backup list main".to_owned(), ""),
             Command::Verify => ("backup verify main".to_owned(), IDENTITY),

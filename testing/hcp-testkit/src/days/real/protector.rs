@@ -12,6 +12,8 @@ use crate::days::{Readiness, WorldResult};
 use crate::server_process::ServerProcess;
 
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
+/// The number of periods that the protector gets to stop.
+const STOP_POLLS: usize = 240;
 /// The problem that a busy machine causes. The protector is right to report it.
 const SLOW: &str = "etcd-slow";
 
@@ -42,6 +44,18 @@ impl Protector {
         self.log_offset = 0;
         self.process = Some(program.start_protector(self.port, members)?);
         Ok(())
+    }
+
+    pub(super) fn stop(self) -> WorldResult {
+        let mut process = self.process.ok_or("the protector has not started")?;
+        process.terminate()?;
+        for _ in 0..STOP_POLLS {
+            if process.exit_status()?.is_some() {
+                return Ok(());
+            }
+            std::thread::sleep(super::PERIOD);
+        }
+        Err(format!("the protector does not stop\n{}", process.end_of_log()).into())
     }
 
     pub(super) fn readiness(&mut self) -> WorldResult<Readiness> {

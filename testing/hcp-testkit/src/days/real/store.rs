@@ -11,7 +11,9 @@ use serde::de::IgnoredAny;
 
 use super::requests::SECRET;
 use crate::S3Server;
-use crate::days::{Inventory, SPARE_HOST, Settings, StoredBackup, StoredSegment, WorldResult};
+use crate::days::{
+    Inventory, SPARE_HOST, Settings, StoreAction, StoredBackup, StoredSegment, WorldResult,
+};
 
 /// The number of attempts to read the store while no file comes or goes.
 const ATTEMPTS: usize = 100;
@@ -56,6 +58,33 @@ impl Store {
             .env("AWS_SECRET_ACCESS_KEY", S3Server::SECRET)
             .env("AWS_EC2_METADATA_DISABLED", "true")
             .env("AWS_CA_BUNDLE", server.ca());
+        if !self.is_encrypted {
+            command.env("HCP_UNENCRYPTED", "1");
+        }
+    }
+
+    pub(super) fn act(&self, action: StoreAction) -> WorldResult {
+        let away = self.files.with_extension("unmounted");
+        match action {
+            StoreAction::Unmount => {
+                fs::rename(&self.files, away)?;
+                fs::create_dir_all(&self.files)?;
+            }
+            StoreAction::Mount => {
+                fs::remove_dir_all(&self.files)?;
+                fs::rename(away, &self.files)?;
+            }
+            StoreAction::DeleteNewestSegment => {
+                let time_of = |path: &PathBuf| {
+                    Some(segment(path.file_name()?.to_str()?.strip_suffix(".segments")?)?.time)
+                };
+                let mut files = files_below(&self.files)?;
+                files.retain(|path| time_of(path).is_some());
+                // A backup may have got the last write before the recorder.
+                files.into_iter().max_by_key(time_of).map(fs::remove_file).transpose()?;
+            }
+        }
+        Ok(())
     }
 
     /// `voters` is the checksum of the present voters.
