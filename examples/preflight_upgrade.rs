@@ -65,7 +65,7 @@ async fn preflight(args: &[String]) -> Result<Option<Severity>, Box<dyn Error>> 
         [] => {
             eprintln!("This run uses sample data. See --help.");
             let image = "quay.io/openshift-release-dev/ocp-release:4.17.12-x86_64";
-            ("4.17.12", image, Fleet::from_yaml(SAMPLE)?, &[][..])
+            ("4.17.12", image, Fleet::from_yaml(SAMPLE)?, &["accept", "release-unchecked"][..])
         }
         [version, image, "cluster", kubeconfig, options @ ..] => {
             let (kubeconfig, defaults) =

@@ -435,7 +435,8 @@ crate::rules! {
             "run again with OpenShift's update graph, which lists the releases and their known \
              risks: specify the URL of an update service, such as \
              https://api.openshift.com/api/upgrades_info/v1/graph, or a file with the JSON that \
-             the service returns for the target's channel and the cluster's architecture";
+             the service returns for the target's channel and the cluster's architecture; to \
+             upgrade without this check, accept the rule release-unchecked";
         /// No update graph is for the architecture of the cluster.
         NoGraph {
             /// The architecture of the cluster's release.

@@ -125,6 +125,7 @@ fn a_risk_has_its_name_and_link_with_and_without_a_graph() {
 fn a_release_that_nobody_offers_is_never_allowed_in_silence() {
     let old = fleet("4.16.2", &json!({}));
     let unchecked = check_tag(&old, "4.17.999", &UpgradePolicy::default()).to_string();
+    assert!(unchecked.contains("refusal release-unchecked"), "{unchecked}");
     assert!(unchecked.contains("the existence and the risks of 4.17.999 were not checked"));
     assert_eq!(summary(&check_tag(&old, "4.17.999", &policy(&[]))), "refusal not-in-graph");
     let too_far = check_tag(&old, "4.17.12", &policy(&[]));

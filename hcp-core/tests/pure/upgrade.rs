@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 
 const SAMPLE: &str = include_str!("../../../examples/data/preflight.yaml");
 const STATES: &str = include_str!("../data/upgrade/states.yaml");
+const UNCHECKED: &str = "release-unchecked";
 
 fn now() -> Timestamp {
     "2026-03-01T12:00:00Z".parse().unwrap()
@@ -30,6 +31,13 @@ fn sample() -> Vec<Value> {
     serde_saphyr::from_multiple(SAMPLE).unwrap()
 }
 
+/// These tests have no update graph, so their user accepts that the release is not checked.
+fn without_graph() -> UpgradePolicy {
+    let mut policy = UpgradePolicy::default();
+    policy.accepted.insert(UNCHECKED.to_owned());
+    policy
+}
+
 fn fleet(objects: Vec<Value>) -> Fleet {
     Fleet::from_objects(objects.into_iter().flat_map(hcp_core::api::read::from_value))
 }
@@ -40,17 +48,14 @@ fn cluster<'a>(fleet: &'a Fleet, name: &str) -> Cluster<'a> {
 
 fn check(objects: Vec<Value>, target: &str) -> UpgradeCheck {
     let fleet = fleet(objects);
-    cluster(&fleet, "clusters/prod").check_upgrade(
-        &release(target),
-        &UpgradePolicy::default(),
-        now(),
-    )
+    cluster(&fleet, "clusters/prod").check_upgrade(&release(target), &without_graph(), now())
 }
 
-/// Severity and rule of each finding, and its object unless that is the cluster. Notices are left out.
+/// Severity and rule of each finding, and its object unless that is the cluster. Notices are left out,
+/// and so is the warning that [`without_graph`] causes.
 fn findings(check: &UpgradeCheck) -> Vec<String> {
     let findings = check.findings().iter().map(hcp_core::Finding::row);
-    let findings = findings.filter(|row| row.severity > Severity::Notice);
+    let findings = findings.filter(|row| row.severity > Severity::Notice && row.rule != UNCHECKED);
     let describe = |row: hcp_core::FindingRow| {
         let object = if row.object.starts_with("HostedCluster") { "" } else { &*row.object };
         format!("{} {} {object}", row.severity, row.rule).trim_end().to_owned()
@@ -118,9 +123,9 @@ fn every_state_that_hypershift_writes_gets_the_right_answer() {
         change(&mut objects[1], state.cluster);
         change(&mut objects[2], state.workers);
         change(&mut objects[3], state.metal);
-        let mut policy = UpgradePolicy::default();
+        let mut policy = without_graph();
         policy.via = state.via.iter().map(|tag| release(tag)).collect();
-        policy.accepted = state.accepted.into_iter().collect();
+        policy.accepted.extend(state.accepted);
         let target = release(state.target.as_deref().unwrap_or("4.17.12"));
         let fleet = fleet(objects);
         let check = cluster(&fleet, "clusters/prod").check_upgrade(&target, &policy, now());
@@ -144,9 +149,9 @@ fn a_check_is_printed_with_its_findings_and_steps() {
     let etcd = include_str!("../../../examples/data/preflight_etcd.yaml");
     let fleet = Fleet::from_yaml(&[SAMPLE, etcd].concat()).unwrap();
     let target = release("4.17.12");
-    let checks = fleet.clusters().map(|cluster| {
-        cluster.check_upgrade(&target, &UpgradePolicy::default(), now()).to_string()
-    });
+    let checks = fleet
+        .clusters()
+        .map(|cluster| cluster.check_upgrade(&target, &without_graph(), now()).to_string());
     insta::assert_snapshot!(checks.collect::<Vec<_>>().join("\n\n"));
 }
 
@@ -219,7 +224,7 @@ fn what_is_missing_or_repeated_in_the_input_is_named_and_refused() {
     let mut fleet_by_hand = fleet(objects);
     fleet_by_hand.operator = Some(hcp_core::Operator::new("4.17".parse().unwrap()).unwrap());
     let prod = cluster(&fleet_by_hand, "clusters/prod");
-    let check = prod.check_upgrade(&release("4.17.12"), &UpgradePolicy::default(), now());
+    let check = prod.check_upgrade(&release("4.17.12"), &without_graph(), now());
     assert_eq!(findings(&check), [""; 0]);
 
     let mut objects = sample();
@@ -227,11 +232,7 @@ fn what_is_missing_or_repeated_in_the_input_is_named_and_refused() {
     let mut complete = fleet(objects);
     complete.complete = true;
     let target = release("4.17.12");
-    let check = cluster(&complete, "clusters/prod").check_upgrade(
-        &target,
-        &UpgradePolicy::default(),
-        now(),
-    );
+    let check = cluster(&complete, "clusters/prod").check_upgrade(&target, &without_graph(), now());
     assert!(check.is_allowed(), "{check}");
 }
 
@@ -352,7 +353,7 @@ fn one_bad_object_affects_only_its_own_cluster() {
     let bad = bad.replacen("  replicas: 3\n", "", 1);
     let fleet = Fleet::from_yaml(&bad).unwrap();
     assert_eq!(fleet.unreadable.len(), 1, "{fleet:?}");
-    let policy = UpgradePolicy::default();
+    let policy = without_graph();
     let check = cluster(&fleet, "clusters/prod").check_upgrade(&release("4.17.12"), &policy, now());
     let expected = ["refusal unusable-object NodePool clusters/prod-workers"];
     assert_eq!(findings(&check), expected, "{check}");
@@ -411,7 +412,7 @@ fn several_minor_versions_need_a_release_of_each() {
         r#"{"versions":["4.20","4.19","4.18","4.17","4.16","4.15","4.14"]}"#.into();
     let fleet = fleet(objects);
     let cluster = cluster(&fleet, "clusters/prod");
-    let mut policy = UpgradePolicy::default();
+    let mut policy = without_graph();
     let refused = cluster.check_upgrade(&release("4.18.5"), &policy, now());
     assert_eq!(findings(&refused), ["refusal minor-skip"]);
     assert_eq!(refused.steps(), []);
@@ -438,7 +439,7 @@ fn several_minor_versions_need_a_release_of_each() {
 fn a_precaution_can_be_accepted_but_not_a_rule_of_the_operator() {
     let fleet = fleet(sample());
     let cluster = cluster(&fleet, "clusters/prod");
-    let mut policy = UpgradePolicy::default();
+    let mut policy = without_graph();
     policy.accepted = ["minor-skip", "above-operator"].map(ToOwned::to_owned).into();
     let check = cluster.check_upgrade(&release("4.18.5"), &policy, now());
     assert_eq!(findings(&check), ["warning minor-skip", "refusal above-operator"]);
@@ -471,11 +472,8 @@ fn an_image_that_the_cluster_knows_as_another_version_is_refused() {
     let mirrored = offered.replace("quay.io", "registry.example");
     for (image, expected) in [(installed, "4.16.11"), (offered, "4.16.30"), (mirrored, "4.16.30")] {
         let target = Release::new("4.17.12", &image).unwrap();
-        let check = cluster(&fleet, "clusters/prod").check_upgrade(
-            &target,
-            &UpgradePolicy::default(),
-            now(),
-        );
+        let check =
+            cluster(&fleet, "clusters/prod").check_upgrade(&target, &without_graph(), now());
         assert_eq!(findings(&check), ["refusal wrong-image"], "{check}");
         assert!(check.to_string().contains(expected), "{check}");
     }
@@ -520,7 +518,7 @@ proptest! {
         if !upgradeable {
             change_conditions(&mut objects[1], &json!({ "ClusterVersionUpgradeable": { "status": "False" } }));
         }
-        let mut policy = UpgradePolicy::default();
+        let mut policy = without_graph();
         policy.via = (12..24).map(|minor| release(&format!("4.{minor}.30"))).collect();
         let target = release(&format!("4.{}.40", start + up));
         let check = |objects: &[Value]| {
@@ -535,7 +533,7 @@ proptest! {
             if step.node_pool.is_none() {
                 let next = release(&step.to.to_string());
                 let fleet = fleet(objects.clone());
-                let single = cluster(&fleet, "clusters/prod").check_upgrade(&next, &UpgradePolicy::default(), now());
+                let single = cluster(&fleet, "clusters/prod").check_upgrade(&next, &without_graph(), now());
                 prop_assert!(single.is_allowed(), "{}", single);
             }
             carry_out(&mut objects, step);

@@ -161,6 +161,12 @@ impl PoolUpgrade<'_> {
                     | UpgradeRule::ReleaseUnchecked { .. }
             )
         });
+        // The risks in a graph are those of control planes, so a pool is not refused for lack of one.
+        for finding in &mut findings {
+            if matches!(finding.rule, UpgradeRule::ReleaseUnchecked { .. }) {
+                finding.severity = Severity::Warning;
+            }
+        }
         findings
     }
 }

@@ -41,6 +41,8 @@ type Gate = Box<dyn Fn() -> BoxFuture<'static, Result<(), String>> + Send + Sync
 
 impl Upgrader {
     /// Creates an upgrader that takes no backups, and only knows the graphs in [`Upgrade::policy`].
+    /// It asks no update service by itself, so a release that neither these graphs nor the cluster
+    /// know is refused as `release-unchecked`. See [`with_graphs`](Self::with_graphs).
     #[must_use]
     pub fn new(client: &Client, upgrade: Upgrade) -> Self {
         Self {

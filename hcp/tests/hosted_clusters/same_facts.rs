@@ -20,7 +20,7 @@ use self::damage::{Damage, EXPECTED_OF_CLUSTER, EXPECTED_OF_POOL};
 use self::sample::Sample;
 
 /// The refusals that say nothing about the present health of a cluster.
-const NOT_BROKEN: [&str; 1] = ["rollout-unfinished"];
+const NOT_BROKEN: [&str; 2] = ["rollout-unfinished", "release-unchecked"];
 
 fn assert_none(wrong: &[String], tried: usize) {
     let first = wrong[..wrong.len().min(25)].join("\n");

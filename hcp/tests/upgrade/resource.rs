@@ -33,7 +33,9 @@ fn options() -> Value {
     json!({
         "target": release("4.20.2"),
         "only": ["clusters/c", "clusters/d"],
-        "policy": { "via": [release("4.19.2")], "rollout": { "dataPlane": "5h 30m" } },
+        "policy": {
+            "via": [release("4.19.2")], "accepted": ["release-unchecked"], "rollout": { "dataPlane": "5h 30m" },
+        },
         "waves": [
             { "name": "canary", "clusters": ["clusters/c"], "soak": "24h" },
             {

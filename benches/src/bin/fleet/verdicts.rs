@@ -41,10 +41,12 @@ impl Upgrade {
 }
 
 pub(crate) fn rows() -> Result<Vec<Row>, Failure> {
+    let mut policy = UpgradePolicy::default();
+    policy.accepted.insert("release-unchecked".to_owned());
     let upgrade = Upgrade {
         operator: Operator::new("4.18".parse()?)?,
         target: Release::new("4.16.2", &image("4.16.2"))?,
-        policy: UpgradePolicy::default(),
+        policy,
         now: "2026-03-01T12:00:00Z".parse()?,
     };
     let fleet = (0..CLUSTERS).map(member).collect::<Result<Vec<_>, _>>()?;

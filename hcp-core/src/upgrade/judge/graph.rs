@@ -114,7 +114,7 @@ impl Judge<'_> {
         }
     }
 
-    /// Says so if neither a graph nor the status knows a release.
+    /// Refuses if neither a graph nor the status knows a release.
     pub(super) fn check_known(&mut self, to: &ReleaseVersion) {
         let Some(status) = self.subject.version().filter(|_| self.subject.graph.is_none()) else {
             return;
@@ -126,7 +126,7 @@ impl Judge<'_> {
                 || conditional_updates(status).any(|it| it["release"]["version"] == *text);
         if !is_known {
             let rule = UpgradeRule::ReleaseUnchecked { version: to.clone() };
-            self.add(Severity::Notice, field(), rule);
+            self.add(Severity::Refusal, field(), rule);
         }
     }
 

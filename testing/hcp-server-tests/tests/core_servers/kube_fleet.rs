@@ -15,12 +15,12 @@ use kube::{Client, ResourceExt};
 use serde_json::{Value, json};
 
 const SAMPLE: &str = include_str!("../../../../examples/data/preflight.yaml");
-/// The verdict for a healthy cluster without an update graph.
+/// The verdict for a healthy cluster without an update graph, whose user has accepted that.
 const ONLY_RELEASE_UNCHECKED: &str = "allowed
-  notice  release-unchecked (Precaution)
+  warning release-unchecked (Precaution)
           HostedCluster clusters/prod spec.release.image
           the existence and the risks of 4.17.12 were not checked
-          -> run again with OpenShift's update graph, which lists the releases and their known risks: specify the URL of an update service, such as https://api.openshift.com/api/upgrades_info/v1/graph, or a file with the JSON that the service returns for the target's channel and the cluster's architecture
+          -> run again with OpenShift's update graph, which lists the releases and their known risks: specify the URL of an update service, such as https://api.openshift.com/api/upgrades_info/v1/graph, or a file with the JSON that the service returns for the target's channel and the cluster's architecture; to upgrade without this check, accept the rule release-unchecked
   step 1";
 
 fn resource(kind: &str) -> ApiResource {
@@ -75,8 +75,10 @@ fn reports(fleet: &Fleet) -> Vec<String> {
     let image = "quay.io/openshift-release-dev/ocp-release:4.17.12-x86_64";
     let target = Release::new("4.17.12", image).unwrap();
     let now = "2026-03-01T12:00:00Z".parse().unwrap();
+    let mut policy = UpgradePolicy::default();
+    policy.accepted.insert("release-unchecked".to_owned());
     let check = |cluster: hcp_core::upgrade::Cluster<'_>| {
-        cluster.check_upgrade(&target, &UpgradePolicy::default(), now).to_string()
+        cluster.check_upgrade(&target, &policy, now).to_string()
     };
     fleet.clusters().map(check).collect()
 }
