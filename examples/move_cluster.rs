@@ -54,7 +54,9 @@ async fn alone() -> Result {
     let world = Box::pin(TwoSides::create()).await;
     let (source, destination) = (world.source.env.client(), world.destination.env.client());
     let options = RunOptions::default().with_store_ca(std::fs::read_to_string(world.s3.ca())?);
-    let request = hcp::move_cluster(&source, &destination, "clusters/prod", &world.store);
+    // The sample store has no key.
+    let request = hcp::move_cluster(&source, &destination, "clusters/prod", &world.store)
+        .choices(MoveChoices::default().without_whole_backup(true));
     let moved = async {
         world.is_ready().await;
         let Planned::Ready(plan) = request.options(options).plan().await? else {

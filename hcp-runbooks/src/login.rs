@@ -77,6 +77,15 @@ impl Login {
         Ok((with_readable_times(&Client::new(service, namespace)), server))
     }
 
+    /// Returns the context that [`connect`](Self::connect) would use now, or `None` for the service
+    /// account of a pod.
+    ///
+    /// # Errors
+    /// [`LoginError`] if the kubeconfig cannot be used.
+    pub async fn resolved_context(&self) -> Result<Option<String>, LoginError> {
+        Ok(Box::pin(self.own_config()).await?.1)
+    }
+
     /// Returns the configuration, and the name of its context.
     async fn config(&self) -> Result<(Config, Option<String>), LoginError> {
         let (mut config, context) = self.own_config().await?;

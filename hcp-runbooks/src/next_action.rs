@@ -110,8 +110,6 @@ pub enum NextAction {
     ExpandClaim,
     /// Name the prefix below which the API server keeps its objects in etcd.
     NamePrefix,
-    /// Give the API servers their whole grace period.
-    StopGracefully,
     /// Leave the shared Deployment of external DNS alone.
     SkipDnsRestart,
     /// Let etcd pull its image from another mirror.
@@ -126,6 +124,12 @@ pub enum NextAction {
     NameSite,
     /// Name a recorded moment before a gap.
     NameMoment,
+    /// Choose the last data from before a loss or a mass deletion.
+    ChooseLastGood,
+    /// Accept the data from after a loss or a mass deletion.
+    AcceptLoss,
+    /// Declare which of two etcd clusters with one name is the production.
+    AcceptBranch,
     /// Read the present log of the problem's container.
     ReadLog,
     /// Try the published address of the API.
@@ -136,17 +140,21 @@ pub enum NextAction {
     GiveGraph,
     /// Accept the rule that a finding's remedy names, which turns the refusal into a warning.
     AcceptRule,
+    /// State that a move may begin without a whole backup.
+    MoveWithoutWholeBackup,
 }
 
 impl fmt::Display for NextAction {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::StopGracefully => "`RunOptions::graceful_stop`",
             Self::SkipDnsRestart => "`RunOptions::skip_dns_restart`",
             Self::MapImage => "`RunOptions::image_mappings`",
             Self::SupplyKey => "`Request::encryption_keys`",
             Self::NameRecoveredRelease => "`RecoverChoices::release`",
             Self::NameMoment => "the choice `at`",
+            Self::ChooseLastGood => "`Moment::LastGood`",
+            Self::AcceptLoss => "`BackupStore::accept_loss`",
+            Self::AcceptBranch => "`BackupStore::accept_branch`",
             Self::ReadLog => "the log of the container",
             Self::TryAddress => "`StatusQuery::address`",
             Self::ReleaseMachines => "`SafeRemedy::ReleaseMachines`",
@@ -190,6 +198,7 @@ impl fmt::Display for NextAction {
             Self::RunDoctor => "`Doctor`",
             Self::MoveAddressesByHand => "`MoveChoices::addresses_by_hand`",
             Self::SkipNetworkRestart => "`MoveChoices::skip_network_restart`",
+            Self::MoveWithoutWholeBackup => "`MoveChoices::without_whole_backup`",
             Self::GiveHub => "`Request::hub`",
             Self::GiveSigningKey => "`BackupStore::with_signing_key`",
             Self::LogInAgain => "a new login",

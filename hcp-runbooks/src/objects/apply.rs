@@ -3,7 +3,7 @@
 use hcp_core::JsonPath;
 use serde_json::Value;
 
-use super::note::{Note, Removal, child_path};
+use super::note::{Note, Removal, UnknownField, child_path};
 
 /// A field: the path of its parent with dots, and its name.
 type Field = (&'static str, &'static str);
@@ -51,6 +51,13 @@ pub(super) fn prepare(object: &mut Value) -> Vec<Note> {
         remove(object, ("metadata", "annotations"));
     }
     notes
+}
+
+/// Returns `false` for a field in a part that is not applied anyway, such as the status.
+pub(super) fn needs(field: &UnknownField) -> bool {
+    !RECORDS.iter().any(|(parent, name)| {
+        field.parent.steps().starts_with(child_path(&JsonPath::fields(parent), name).steps())
+    })
 }
 
 /// Returns `true` for an `ImageStream` with tags that only its status has.

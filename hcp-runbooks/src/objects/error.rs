@@ -8,6 +8,7 @@ use hcp_etcd::snapshot::SnapshotError;
 use serde::Serialize;
 
 use super::id::ObjectId;
+use super::note::UnknownField;
 use super::selector::Selector;
 
 /// An error of reading a backup.
@@ -56,6 +57,18 @@ pub enum ObjectsError {
         option that shows secrets"
     )]
     SecretsHidden(Box<ObjectId>),
+    /// An object with a field that this version does not know cannot be applied.
+    #[error(
+        "{id}: cannot be applied, because {field} is unknown to this version of hcp, and would be \
+         lost; use a newer hcp, or print the object as it is stored, and edit it by hand"
+    )]
+    #[non_exhaustive]
+    UnknownField {
+        /// The object.
+        id: Box<ObjectId>,
+        /// The first such field.
+        field: Box<UnknownField>,
+    },
     /// The object cannot be written as YAML.
     #[error(transparent)]
     Yaml(#[from] hcp_core::yaml::YamlError),

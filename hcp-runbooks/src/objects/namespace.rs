@@ -57,7 +57,7 @@ impl Objects {
     ///
     /// # Errors
     /// [`ObjectsError::Terminating`] if its deletion has begun, because some objects are gone by then. Others if the namespace is
-    /// missing, or an object has hidden values or cannot be read.
+    /// missing, or an object has hidden values or unknown fields, or cannot be read.
     pub fn namespace_for_apply(&self, name: &str) -> Result<Namespace, ObjectsError> {
         let namespace = self.get(&Selector::of("namespaces").named(name))?;
         if !namespace.content["metadata"]["deletionTimestamp"].is_null() {

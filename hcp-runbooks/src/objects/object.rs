@@ -53,9 +53,18 @@ impl Object {
     ///
     /// # Errors
     /// [`ObjectsError::SecretsHidden`] if values are hidden. See [`Objects::show_secrets`](super::Objects::show_secrets).
+    /// [`ObjectsError::UnknownField`] if the result would lack a stored field.
     pub fn for_apply(mut self) -> Result<Self, ObjectsError> {
         if self.notes.contains(&Note::SecretsHidden) {
             return Err(ObjectsError::SecretsHidden(Box::new(self.id)));
+        }
+        for note in &self.notes {
+            if let Note::UnknownField(field) = note
+                && apply::needs(field)
+            {
+                let field = Box::new(field.clone());
+                return Err(ObjectsError::UnknownField { id: Box::new(self.id), field });
+            }
         }
         self.notes.extend(apply::prepare(&mut self.content));
         Ok(self)

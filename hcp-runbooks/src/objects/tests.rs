@@ -4,7 +4,9 @@ use aes::cipher::{Array, BlockModeEncrypt as _, KeyIvInit as _};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use serde_json::{Value, json};
 
-use super::{KeyError, Keys, Object, ObjectId, Selector, Unreadable, diff, protobuf};
+use super::{
+    KeyError, Keys, Note, Object, ObjectId, ObjectsError, Selector, Unreadable, diff, protobuf,
+};
 
 const KEY: &[u8; 32] = b"\n123456789abcdef0123456789abcd\xff ";
 
@@ -101,7 +103,11 @@ fn damaged_values_give_an_error_or_an_object() {
         *random.choice(&mut bytes).unwrap() = random.u8(..);
         match decode(&bytes) {
             Ok(object) => {
-                assert!(object.for_apply().unwrap().to_yaml().unwrap().contains("kind: "));
+                assert!(object.to_yaml().unwrap().contains("kind: "));
+                match object.for_apply() {
+                    Ok(object) => assert!(object.to_yaml().unwrap().contains("kind: ")),
+                    Err(error) => assert!(matches!(error, ObjectsError::UnknownField { .. })),
+                }
             }
             Err(_) => errors += 1,
         }
@@ -116,7 +122,16 @@ fn damaged_values_give_an_error_or_an_object() {
 fn unknown_fields_and_kinds_are_reported() {
     let [old, new] =
         [b"old", b"new"].map(|value| decode(&stored("Secret", &field(15, value))).unwrap());
-    let yaml = old.clone().for_apply().unwrap().to_yaml().unwrap();
+    let refusal = old.clone().for_apply().unwrap_err();
+    assert!(matches!(refusal, ObjectsError::UnknownField { .. }), "{refusal}");
+    let mut in_status = old.clone();
+    for note in &mut in_status.notes {
+        if let Note::UnknownField(field) = note {
+            field.parent = hcp_core::JsonPath::fields("status.loadBalancer");
+        }
+    }
+    in_status.for_apply().unwrap();
+    let yaml = old.to_yaml().unwrap();
     assert!(yaml.starts_with("# INCOMPLETE: protobuf field 15 of metadata is unknown"), "{yaml}");
     assert_eq!(diff::compare(&old, &old, false), None);
     assert_eq!(

@@ -70,7 +70,8 @@ pub(crate) async fn a_restore_checks_the_given_manifest(
 
 pub(crate) async fn a_move_is_begun_and_undone(world: &World) {
     let (source, destination) = (world.source.env.client(), world.destination.env.client());
-    let plan = async || MoveCluster::plan(&source, &destination, PROD, &world.store).await.unwrap();
+    let store = world.store.clone().with_recipients(crate::age_keys::RECIPIENT.parse().unwrap());
+    let plan = async || MoveCluster::plan(&source, &destination, PROD, &store).await.unwrap();
     let ca = std::fs::read_to_string(world.s3.ca()).unwrap();
     let first = plan().await.with_ca(ca).skipping_trial();
     kill_early(&world.source.env, |listener| first.run(listener)).await;

@@ -66,7 +66,7 @@ async fn a_move_is_undone_and_resumed() {
     let ctl = world.ctl();
     let test = async {
         world.is_ready().await;
-        let moving = "move clusters/prod --context old --to-context new --ca-file ca.crt --yes";
+        let moving = "move clusters/prod --context old --to-context new --ca-file ca.crt --without-whole-backup --yes";
         undo_and_resume(&ctl, moving, "[7/13]", async || assert!(world.source.serves().await))
             .await;
     };

@@ -26,6 +26,7 @@ impl World {
         let ca = std::fs::read_to_string(self.s3.ca()).unwrap();
         hcp::move_cluster(source, destination, PROD, &self.store)
             .options(RunOptions::default().with_store_ca(ca))
+            .choices(MoveChoices::default().without_whole_backup(true))
     }
 
     /// Returns the move, with the clients of the administrators.

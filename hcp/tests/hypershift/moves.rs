@@ -62,6 +62,7 @@ pub(crate) async fn finish(bed: &Bed, destination: &ManagementCluster) {
 fn request(bed: &Bed, destination: &ManagementCluster) -> Request<MoveChoices> {
     hcp::move_cluster(&bed.client(), &destination.env().client(), PROD, &bed.store)
         .options(RunOptions::default().with_store_ca(bed.ca()))
+        .choices(MoveChoices::default().without_whole_backup(true))
 }
 
 /// Also checks that a pool that has rolled to the mirror keeps its configuration.

@@ -37,7 +37,9 @@ pub(crate) fn kubeconfig(side: &ManagementCluster) -> String {
 }
 
 pub(crate) fn move_to(destination: &ManagementCluster) -> String {
-    format!("move clusters/prod --to-kubeconfig {}", kubeconfig(destination))
+    // An earlier journey may have taken an encrypted backup.
+    let flags = "--without-whole-backup --unencrypted";
+    format!("move clusters/prod {flags} --to-kubeconfig {}", kubeconfig(destination))
 }
 
 /// Returns the plan of the restore.

@@ -18,7 +18,7 @@ use crate::moves::assert_is_only_on;
 use crate::on_premises::Apis;
 use crate::writer::Writer;
 
-const MOVE: &str = "move clusters/prod --context old --to-context new --yes";
+const MOVE: &str = "move clusters/prod --context old --to-context new --without-whole-backup --yes";
 
 /// A person who keeps the cluster on one side.
 struct Person<'a> {

@@ -103,7 +103,7 @@ pub(crate) async fn install(bed: &Bed) -> ManagementCluster {
 }
 
 pub(crate) async fn hand_over(ctl: &Ctl, argo: &ArgoCd) {
-    let dry_run = format!("move {SIDES} --dry-run");
+    let dry_run = format!("move {SIDES} --without-whole-backup --dry-run");
     run_in_shell(ctl, &argo.refusal_of(ctl, &dry_run).await);
     // The self-heal undoes the first hand-over. After the second one, the sync stays off.
     run_in_shell(ctl, &argo.refusal_of(ctl, &dry_run).await);
@@ -115,7 +115,7 @@ pub(crate) async fn plan(bed: &Bed, ctl: &Ctl) {
         condition(&components.get(CATALOG).await.unwrap(), "Available")["status"] == "False"
     })
     .await;
-    let plan = ctl.json(&format!("move {SIDES} --dry-run")).await;
+    let plan = ctl.json(&format!("move {SIDES} --without-whole-backup --dry-run")).await;
     for id in ["parts-broken", "dns-restart"] {
         assert!(plan["warnings"].as_array().unwrap().iter().any(|row| row["id"] == id), "{id}");
     }
@@ -123,7 +123,7 @@ pub(crate) async fn plan(bed: &Bed, ctl: &Ctl) {
 
 pub(crate) async fn move_cluster(bed: &Bed, ctl: &Ctl, destination: &ManagementCluster) {
     let instances = bed.cloud.log();
-    let line = format!("move {SIDES} --yes");
+    let line = format!("move {SIDES} --without-whole-backup --yes");
     let (result, [stopped, withdrawn, followed]) =
         tokio::join!(ctl.json(&line).boxed_local(), watch_outage(bed, destination).boxed_local());
     let (outage, delay) = ((followed - stopped).as_secs(), (followed - withdrawn).as_secs());

@@ -9,7 +9,7 @@ use std::error::Error;
 
 use hcp::etcd::backup::BackupStore;
 use hcp::etcd::kube::HostedEtcd;
-use hcp::runbooks::{Planned, Progress, RestoreChoices};
+use hcp::runbooks::{MoveChoices, Planned, Progress, RestoreChoices};
 use hcp_benches::{Report, Row, fill_etcd};
 use hcp_testkit::hypershift::{CONTROL_PLANE, Cloud, ManagementCluster, isolate};
 use tokio::time::Instant;
@@ -72,7 +72,8 @@ async fn measure(
     source.wait_settled().await?;
 
     let writer = Writer::start(servers).await;
-    run(hcp::move_cluster(&from, &to, CLUSTER, store).plan().await?).await?;
+    let choices = MoveChoices::default().without_whole_backup(true);
+    run(hcp::move_cluster(&from, &to, CLUSTER, store).choices(choices).plan().await?).await?;
     let moving = writer.longest_gap().await.as_secs_f64();
     println!("The longest gap was {moving:.1} s.");
     destination.wait_settled().await?;

@@ -25,8 +25,8 @@ pub struct RunOptions {
     pub access: Access,
     /// Leaves out the trial pod, the pods that unpack the backup of a restore early, and the trial cluster of a move. A fault may then show only when the API is down.
     pub skip_trial: bool,
-    /// Gives the API servers their whole grace period, about 70 seconds, so that an audit webhook
-    /// gets all events. By default, they are killed after a second.
+    /// Gives the API servers their whole grace period, about 70 seconds. By default, they get it
+    /// only if the cluster has an audit webhook, and are otherwise killed after a second.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub graceful_stop: bool,
     /// Leaves the shared external DNS alone in a move or a recovery. Its cache may then keep the
@@ -45,7 +45,8 @@ pub struct RunOptions {
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(default, rename_all = "camelCase")]
 pub struct RestoreChoices {
-    /// The id of the backup. The default is that of an unfinished restore, or else the newest one.
+    /// The id of the backup. The default is that of an unfinished restore, or else the newest data,
+    /// including recorded changes.
     pub backup: Option<String>,
     /// A recorded moment instead of a backup: `latest`, a revision, or a time such as
     /// `2026-01-31T03:00:00Z`. The same moment resumes an unfinished run.
@@ -63,7 +64,8 @@ pub struct RestoreChoices {
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(default, rename_all = "camelCase")]
 pub struct RecoverChoices {
-    /// The id of the backup. The default is that of an unfinished recovery, or else the newest whole one.
+    /// The id of the backup. The default is that of an unfinished recovery, or else the newest data,
+    /// with the objects of the newest whole backup.
     pub backup: Option<String>,
     /// A recorded moment instead of a backup: `latest`, a revision, or a time such as
     /// `2026-01-31T03:00:00Z`. The same moment resumes an unfinished run.
@@ -94,9 +96,15 @@ pub struct MoveChoices {
     pub expected_nodes: BTreeMap<String, u32>,
     /// The longest time for which the API may be down, in seconds, from the end of its pods on the
     /// source. If the destination has not served by then, or if the move stops before, it goes back by itself.
+    /// The default is ten times the estimate, and at least 15 minutes. A process that resumes the
+    /// move at the stop of the API or later has no default.
     pub max_outage_seconds: Option<u32>,
     /// States that you point the cluster's names and addresses at the destination yourself.
     pub addresses_by_hand: bool,
     /// Leaves the OVN pods of the hosted cluster alone. New workloads may then not start.
     pub skip_network_restart: bool,
+    /// Begins the move although the store has no recipients, so that only etcd is backed up. The
+    /// loss of a management cluster during the move can then lose the hosted cluster.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub without_whole_backup: bool,
 }

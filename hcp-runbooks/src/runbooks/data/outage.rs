@@ -50,6 +50,11 @@ impl Starts {
         }
     }
 
+    /// Adds the time in which an API server shuts down by itself.
+    pub(crate) const fn with_graceful_stop(self, is_graceful: bool) -> Self {
+        Self { api: self.api + if is_graceful { 70 } else { 0 }, ..self }
+    }
+
     /// Estimates a restore whose data are beside the live data before the stop.
     pub(crate) const fn prepared_restore(self, size: u64) -> Estimate {
         Estimate(RESTORE_SECONDS + self.etcd + self.api + size / READ_RATE)
@@ -66,11 +71,6 @@ impl Starts {
 }
 
 impl Estimate {
-    /// Adds the time in which an API server shuts down by itself.
-    pub(crate) const fn with_graceful_stop(self, is_graceful: bool) -> Self {
-        Self(self.0 + if is_graceful { 70 } else { 0 })
-    }
-
     /// Adds the time for new load balancers. The operator creates no API server before them.
     pub(crate) const fn with_load_balancers(self, has_some: bool) -> Self {
         Self(self.0 + if has_some { 60 } else { 0 })

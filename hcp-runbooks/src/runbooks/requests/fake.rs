@@ -57,6 +57,8 @@ impl FakeCluster {
     pub fn new(cluster: &str) -> Result<Self, NameError> {
         let mut world = World::new();
         world.views.location = Location::parse(cluster)?;
+        // The model does not see whether the caller's store has recipients.
+        *world.views.sites[SOURCE].keeps_secrets = true;
         let mut backup = Backup::clone(&world.store[0].0);
         cluster.clone_into(&mut backup.cluster);
         world.views.sites[SOURCE].backups[0] = backup.clone();

@@ -3,6 +3,7 @@
 use super::placement;
 use crate::runbooks::data::decision::{Decision, SideReader, all_of, refuse_each, wait};
 use crate::runbooks::data::effect::{Effect, Scale, joined, some_of};
+use crate::runbooks::data::outage::Starts;
 use crate::runbooks::data::reason::{Refusal, Wait};
 use crate::runbooks::data::view::workloads::{
     ETCD, PodView, SERVERS, STATEFUL_SET, Script, Workload,
@@ -15,7 +16,7 @@ pub(crate) fn stop<'a>(
 ) -> Decision {
     keeps_volumes(reader, workloads.clone())?;
     let servers = workloads.clone().filter(|workload| SERVERS.contains(&workload.name.as_str()));
-    if !*reader.stops_gracefully()? {
+    if servers.clone().next().is_some() && !stops_gracefully(reader)? {
         kill(reader, &servers)?;
     }
     scale(reader, workloads.clone().map(|workload| (workload, 0)))?;
@@ -35,6 +36,18 @@ pub(crate) fn stop<'a>(
         return wait(Wait::PodsDoNotEnd { side: reader.side, pods: joined(names) });
     }
     wait(Wait::PodsMustEnd { side: reader.side, pods: some_of(names) })
+}
+
+/// Returns `true` if the API servers get their whole grace period. A killed server loses the audit
+/// events that its webhook has not received yet.
+fn stops_gracefully(reader: SideReader<'_>) -> Decision<bool> {
+    Ok(*reader.stops_gracefully()?
+        || reader.cluster()?.is_some_and(|cluster| cluster.has_audit_webhook))
+}
+
+/// Returns the times that the estimate of an outage needs.
+pub(crate) fn starts(reader: SideReader<'_>) -> Decision<Starts> {
+    Ok(Starts::of(reader.workloads()?).with_graceful_stop(stops_gracefully(reader)?))
 }
 
 /// Stops everything in a control plane except for etcd.

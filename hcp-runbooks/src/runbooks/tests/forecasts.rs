@@ -92,8 +92,7 @@ const ROWS: &[Row] = &[
         view.inventory.jobs.insert("cronjobs/shop/bill".into(), 5);
         view.live_keys.jobs.insert("cronjobs/shop/bill".into(), 9);
     }),
-    ("audit-events-lost", &[], |view| view.cluster().has_audit_webhook = true),
-    ("", &[], |view| [view.cluster().has_audit_webhook, *view.stops_gracefully] = [true; 2]),
+    ("", &[], |view| view.cluster().has_audit_webhook = true),
     ("not-checked not-checked not-checked", &[Cordoned(1)], |view| {
         view.management_nodes = ReadState::Unreachable(Failure::default());
         view.overdrafts = ReadState::Unreachable(Failure::default());

@@ -14,9 +14,11 @@ use crate::runbooks::data::view::object::Namespace;
 use crate::runbooks::data::view::roots::{Cluster, RunPause};
 use crate::runbooks::data::view::settings::hash;
 use crate::runbooks::data::view::workloads::{API_SERVER, DEPLOYMENT, ETCD, STATEFUL_SET};
+use crate::runbooks::model::attempt::attempt;
 use crate::runbooks::model::samples::{self, machine, operator, owner, read, secret, workload};
 use crate::runbooks::model::tests::RUN;
 use crate::runbooks::model::world::{DESTINATION, SOURCE, World};
+use crate::runbooks::procedures::move_cluster::outage::default_limit;
 use crate::runbooks::procedures::move_cluster::plan::plan;
 use crate::runbooks::procedures::move_cluster::state::MoveState;
 use crate::runbooks::procedures::move_cluster::table::Step::{
@@ -354,6 +356,45 @@ fn a_control_plane_starts_on_kubevirt_and_after_a_copy_by_an_older_version() {
     run.destination().cluster().has_been_available = true;
     run.finish(Direction::Run).unwrap();
     assert_eq!(run.world.check_end(DESTINATION), Ok(()));
+}
+
+#[test]
+fn only_a_new_move_needs_a_whole_backup() {
+    let refusals = |mut world: World, begun: Option<&MoveState>| {
+        let decide = |views: &_, now| plan(begun, &MoveChoices::default(), RUN, views, now);
+        let exit = attempt(&mut world, RUN, decide, &mut |_, _| false).err();
+        exit.iter().flat_map(|exit| exit.reasons()).map(|reason| reason.id).collect::<Vec<_>>()
+    };
+    assert_eq!(refusals(World::new(), None), ["no-way-back"]);
+    for step in [Step::Pause, TryStore, StartCluster] {
+        let mut run = Move::at(step);
+        assert_eq!(refusals(run.world.clone(), Some(&run.state)), [""; 0]);
+        run.finish(Direction::Run).unwrap();
+    }
+    let mut with_key = World::new();
+    *with_key.views.sites[SOURCE].keeps_secrets = true;
+    assert_eq!(refusals(with_key, None), [""; 0]);
+}
+
+#[test]
+fn a_move_gets_a_default_limit_until_it_stops_the_api() {
+    let limit = |step| default_limit(&Move::at(step).state, None);
+    assert_eq!([TryStore, StopSource, StartCluster].map(limit), [Some(900), None, None]);
+}
+
+#[test]
+fn api_servers_with_an_audit_webhook_are_not_killed() {
+    for has_webhook in [false, true] {
+        let mut run = Move::at(StopSource);
+        run.source().cluster().has_audit_webhook = has_webhook;
+        let mut is_killed = false;
+        run.step(&mut |_, _, effect| {
+            is_killed |= matches!(effect, Effect::KillServers(..));
+            false
+        })
+        .unwrap();
+        assert_eq!(is_killed, !has_webhook);
+    }
 }
 
 #[test]

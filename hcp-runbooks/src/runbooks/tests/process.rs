@@ -76,7 +76,8 @@ pub(crate) trait Modelled: Stored {
 
 impl Modelled for MoveState {
     fn plan(views: &Views, now: Timestamp) -> Decision<Self> {
-        moving::plan::plan(None, &MoveChoices::default(), RUN, views, now).map(Option::unwrap)
+        let choices = MoveChoices::default().without_whole_backup(true);
+        moving::plan::plan(None, &choices, RUN, views, now).map(Option::unwrap)
     }
 
     fn turn(

@@ -27,6 +27,10 @@ async fn an_undo_is_killed_abandoned_and_repeated_and_keeps_all_writes() {
         reports_two_obstacles_at_once(&world).await;
         assert!(world.undo_request().ready().await.unwrap_err().has("nothing-to-undo"));
         ctl.ends(&format!("{MOVE} --undo --dry-run"), 1).await.assert_snapshot("move-has-no-undo");
+        let keyless = MOVE.replace("--without-whole-backup", "--dry-run");
+        assert!(ctl.ends(&keyless, 1).await.err.contains("add --without-whole-backup"));
+        let plan_json = ctl.json(&format!("{MOVE} --dry-run")).await;
+        assert!(plan_json["max_outage_seconds"].as_u64() >= Some(900), "{plan_json}");
         let planned = ctl.ends(&format!("{MOVE} --max-outage 15m --dry-run"), 0).await;
         planned.assert_snapshot("move-plan").assert_shown("docs/MOVE.md", "hcpctl move");
         planned.assert_steps_listed("docs/MOVE.md");

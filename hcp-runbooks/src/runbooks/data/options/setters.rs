@@ -159,6 +159,13 @@ impl MoveChoices {
         self.skip_network_restart = skip_network_restart;
         self
     }
+
+    /// Sets [`without_whole_backup`](Self#structfield.without_whole_backup).
+    #[must_use]
+    pub const fn without_whole_backup(mut self, without_whole_backup: bool) -> Self {
+        self.without_whole_backup = without_whole_backup;
+        self
+    }
 }
 
 #[cfg(test)]
@@ -204,6 +211,7 @@ mod tests {
             with_max_outage_seconds(60) => { "maxOutageSeconds": 60 },
             with_addresses_by_hand(true) => { "addressesByHand": true },
             with_skip_network_restart(true) => { "skipNetworkRestart": true },
+            without_whole_backup(true) => { "withoutWholeBackup": true },
         }
     }
 }

@@ -8,7 +8,7 @@ use hcp_etcd::internal::references::MissingReference;
 use super::commands::{on_side, remedy_command, restart_dns};
 use super::text::reasons;
 use crate::GitOps;
-use crate::NextAction::{MapImage, RepairEtcd, SkipDnsRestart, StopGracefully};
+use crate::NextAction::{MapImage, RepairEtcd, SkipDnsRestart};
 use crate::runbooks::data::location::Side;
 use hcp_etcd::internal::scheduling::Unplaced;
 
@@ -189,12 +189,6 @@ reasons! {
         place: "the hosted cluster {cluster}",
         problem: "the restored data have Nodes without a Machine: {nodes}",
         remedy: "delete the Nodes whose instances are gone, unless a cloud controller deletes them",
-    }
-    AuditEventsLost = "audit-events-lost" {
-        place: "HostedCluster {cluster}",
-        problem: "stopping the API servers quickly loses the audit events that the webhook has not received yet",
-        remedy: "to keep the audit events, stop the API servers gracefully, which takes 70 seconds",
-        next: [StopGracefully],
     }
     PartsBroken { names: String } = "parts-broken" {
         place: "the Deployments in {namespace} on the source",

@@ -34,6 +34,21 @@ pub(super) fn none(context: DecisionContext<'_>) -> Decision {
     ])
 }
 
+/// Does the same for a move that has no journal yet. One that has begun must be able to end.
+pub(super) fn none_for_new_move(context: DecisionContext<'_>) -> Decision {
+    no_lost_run(context)?;
+    all_of([none(context), has_way_back(context)])
+}
+
+/// Refuses if nothing could rebuild the cluster after the loss of a side, unless the caller wants that.
+fn has_way_back(context: DecisionContext<'_>) -> Decision {
+    let DecisionContext { source, choices, .. } = context;
+    if choices.without_whole_backup || *source.keeps_secrets()? || *source.wants_bundle()? {
+        return Ok(());
+    }
+    refuse(Refusal::NoWayBack)
+}
+
 /// Refuses if the control plane might not start again on the destination.
 pub(super) fn can_start_again(context: DecisionContext<'_>) -> Decision {
     let DecisionContext { source, destination, .. } = context;

@@ -11,15 +11,21 @@ use crate::runbooks::data::decision::{Decision, EngineRequest, if_answered, refu
 use crate::runbooks::data::error::Fault;
 use crate::runbooks::data::location::Location;
 use crate::runbooks::data::options::MoveChoices;
-use crate::runbooks::data::outage::{Estimate, Starts};
+use crate::runbooks::data::outage::Estimate;
 use crate::runbooks::data::reason::Refusal;
 use crate::runbooks::data::steps::RunState as _;
 use crate::runbooks::data::timing::ATTEMPT_TIMEOUT;
+use crate::runbooks::rules::workloads;
 
 /// The longest gap between a ready API and the first look at its nodes that counts as downtime.
 const UNWATCHED_SECONDS: i64 = 120;
 /// The time in which a node that reaches the API has renewed its Lease twice.
 const SILENT_SECONDS: i64 = 25;
+/// The default limit as a multiple of the estimate. A busy destination can need three times as
+/// long, and the way back is another outage.
+const LIMIT_FACTOR: u32 = 10;
+/// The shortest default limit. A destination may have to add nodes and to pull all images.
+const SHORTEST_LIMIT: Duration = Duration::from_secs(15 * 60);
 
 /// Returns the expected outage of a move that has not stopped the API yet.
 pub(crate) fn estimate(context: DecisionContext<'_>) -> Decision<Option<Estimate>> {
@@ -30,9 +36,19 @@ pub(crate) fn estimate(context: DecisionContext<'_>) -> Decision<Option<Estimate
     }
     let members = if_answered(context.source.etcd())?.into_iter().flat_map(|etcd| &etcd.members);
     let size = members.filter_map(|member| Some(member.status.as_ref().ok()?.db_size)).max();
-    let starts = Starts::of(context.source.workloads()?);
+    let starts = workloads::starts(context.source)?;
     let has_balancers = !context.source.load_balancers()?.is_empty();
     Ok(size.map(|size| starts.moving(size).with_load_balancers(has_balancers)))
+}
+
+/// Returns the default outage limit in seconds. Returns `None` for a move that is resumed during
+/// its outage, because a limit that has expired would undo the move that the caller wants to finish.
+pub(crate) fn default_limit(state: &MoveState, estimate: Option<Estimate>) -> Option<u32> {
+    if state.is_undo() || state.phase.has_reached(Step::StopSource) {
+        return None;
+    }
+    let limit = estimate.map_or(Duration::ZERO, |estimate| estimate.duration() * LIMIT_FACTOR);
+    limit.max(SHORTEST_LIMIT).as_secs().next_multiple_of(60).try_into().ok()
 }
 
 /// Returns the time at which the first node has reached the side that stays. `None` if this process

@@ -44,7 +44,9 @@ pub(crate) fn plan(
         if has_finished(source, destination)? {
             return Ok(None);
         }
-        return survey(&MoveState::new(run.to_owned(), to.clone()), choices, views, now).map(Some);
+        let new = MoveState::new(run.to_owned(), to.clone());
+        obstacles::none_for_new_move(DecisionContext::new(&new, choices, views, now))?;
+        return survey(&new, choices, views, now).map(Some);
     };
     if begun.copies.management_cluster != *to {
         return refuse(Refusal::OtherSides);

@@ -27,11 +27,5 @@ pub(super) fn check(reader: SideReader<'_>, scope: StopScope, found: &mut Foreca
     if cluster.is_rotating {
         found.risks.push(Risk::KeyRotates);
     }
-    if cluster.has_audit_webhook
-        && reader.workloads()?.serves_api()
-        && !*reader.stops_gracefully()?
-    {
-        found.risks.push(Risk::AuditEventsLost);
-    }
     Ok(())
 }

@@ -88,6 +88,13 @@ subject! {
             records or by moving an IP address there",
         next: [MoveAddressesByHand],
     }
+    NoWayBack = "no-way-back" {
+        place: "the backup store",
+        problem: "the store has no recipients (public age keys), so the move cannot back up the \
+            objects and keys of {cluster}, and losing a management cluster could lose the cluster",
+        remedy: "give the store recipients, or confirm that the move may begin without a whole backup",
+        next: [GiveRecipients, MoveWithoutWholeBackup],
+    }
     DestinationRefuses { problem: String } = "destination-refuses" {
         place: "the HyperShift operator on the destination",
         problem: "a test with a paused copy of the HostedCluster (hcp-trial-…) shows that the \
