@@ -6,6 +6,7 @@ metadata:
 spec:
   selector: {app.kubernetes.io/name: hcp}
   ports:
+    # Only for kubectl port-forward: the page listens on loopback.
     - {name: http, port: 8080, targetPort: http}
     - {name: metrics, port: 8081, targetPort: metrics}
 ---

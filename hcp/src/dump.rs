@@ -97,6 +97,8 @@ pub struct Report {
     pub gaps: Vec<Gap>,
     /// `true` if the dump has neither the `HostedCluster` nor anything from its control plane. The gaps say why.
     pub is_empty: bool,
+    /// `true` if the time limit or the size limit has ended the collection.
+    pub is_cut_short: bool,
     /// The actions that would close gaps.
     pub next_actions: Vec<NextAction>,
 }
@@ -321,6 +323,7 @@ impl Dump {
             OptionFuture::from(hosted.as_ref().map(Source::collect_hosted)),
         )
         .await;
+        let is_late = begun.elapsed() > time;
         output.write_completeness(true).map_err(failed)?;
         let essentials = [
             format!("namespaces/{control_plane}"),
@@ -332,6 +335,7 @@ impl Dump {
         let verdict = None;
         let mut report =
             output.finish(&self.cluster, &essentials, verdict.as_ref()).map_err(failed)?;
+        report.is_cut_short |= is_late;
         report.next_actions.extend((!is_wanted).then_some(NextAction::GiveHostedCluster));
         Ok(report)
     }

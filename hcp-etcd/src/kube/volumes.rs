@@ -1,6 +1,6 @@
 //! [`VolumeKeeper`]: keeps the volume of a replaced member, whoever replaces it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use k8s_openapi::api::core::v1::{Namespace, PersistentVolume};
@@ -37,6 +37,8 @@ const CONTROL_PLANE: &str = "hypershift.openshift.io/hosted-control-plane";
 #[derive(Clone)]
 pub struct VolumeKeeper {
     client: Client,
+    /// `None` stands for all control planes.
+    namespaces: Option<BTreeSet<String>>,
 }
 
 /// A change that a [`VolumeKeeper`] has made.
@@ -83,7 +85,15 @@ impl VolumeKeeper {
     /// Creates a keeper for all hosted clusters of a management cluster.
     #[must_use]
     pub const fn new(client: Client) -> Self {
-        Self { client }
+        Self { client, namespaces: None }
+    }
+
+    /// Protects new volumes only in these control-plane namespaces. Volumes that are kept already
+    /// are still labelled and released in all namespaces.
+    #[must_use]
+    pub fn only_in(mut self, namespaces: impl IntoIterator<Item = String>) -> Self {
+        self.namespaces = Some(namespaces.into_iter().collect());
+        self
     }
 
     /// Protects new volumes, labels those that have lost their claims, and releases those of deleted clusters. Call it about once a minute.
@@ -113,6 +123,14 @@ impl VolumeKeeper {
         self.pursue(Goal::Withdraw, &drop).await
     }
 
+    fn covers(&self, volume: &PersistentVolume) -> bool {
+        let Some(namespaces) = &self.namespaces else { return true };
+        let claim = volume.spec.as_ref().and_then(|spec| spec.claim_ref.as_ref());
+        let namespace = claim.and_then(|claim| claim.namespace.as_ref());
+        namespace.is_some_and(|namespace| namespaces.contains(namespace))
+            || volume.labels().contains_key(KEPT_FOR)
+    }
+
     async fn pursue(
         &self,
         goal: Goal,
@@ -131,6 +149,9 @@ impl VolumeKeeper {
         let mut result = Ok(());
         for volume in &listed {
             let Some(change) = decide(volume, &namespaces, goal) else { continue };
+            if matches!(change, Change::Retain { .. }) && !self.covers(volume) {
+                continue;
+            }
             let name = volume.name_any();
             let mut patch = change.patch();
             patch["metadata"]["resourceVersion"] = volume.resource_version().into();

@@ -2,12 +2,11 @@
 //!
 //! The file names contain the cluster and the time.
 
-use std::fs::DirBuilder;
 use std::io;
-use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
+use tokio::fs::{self, DirBuilder};
 
 use crate::snapshot::Comparison;
 use crate::topology::ClusterId;
@@ -28,7 +27,7 @@ pub(super) struct Shelf {
 
 impl Shelf {
     pub(super) const fn new(directory: PathBuf) -> Self {
-        Self { directory, latest: None, is_temporary: false }
+        Self { directory, latest: None, is_temporary: true }
     }
 
     pub(super) fn latest(&self) -> Option<&SnapshotRecord> {
@@ -48,34 +47,35 @@ impl Shelf {
     }
 
     /// Returns the path for a new snapshot, and creates the directory.
-    pub(super) fn place(
+    pub(super) async fn place(
         &self,
         cluster: ClusterId,
         now: Timestamp,
     ) -> Result<PathBuf, RecoveryError> {
-        DirBuilder::new().recursive(true).mode(0o700).create(&self.directory).map_err(
+        DirBuilder::new().recursive(true).mode(0o700).create(&self.directory).await.map_err(
             |source| RecoveryError::SnapshotDirectory { path: self.directory.clone(), source },
         )?;
         Ok(self.directory.join(format!("{}{}.db", prefix(cluster), now.as_millisecond())))
     }
 
     /// Adds a verified snapshot, and deletes old ones.
-    pub(super) fn add(&mut self, record: SnapshotRecord, file: PathBuf) {
-        for (_, path) in self.files(record.cluster_id).unwrap_or_default().iter().rev().skip(KEPT) {
+    pub(super) async fn add(&mut self, record: SnapshotRecord, file: PathBuf) {
+        let files = self.files(record.cluster_id).await.unwrap_or_default();
+        for (_, path) in files.iter().rev().skip(KEPT) {
             // An old file that stays only costs space.
-            let _ = std::fs::remove_file(path);
+            let _ = fs::remove_file(path).await;
         }
         self.latest = Some((record, file));
     }
 
     /// Deletes the temporary snapshots of a healthy cluster, also those of a killed process.
-    pub(super) fn tidy(&mut self, cluster: ClusterId) {
+    pub(super) async fn tidy(&mut self, cluster: ClusterId) {
         if !self.is_temporary {
             return;
         }
         self.latest = None;
-        for (_, path) in self.files(cluster).unwrap_or_default() {
-            if let Err(error) = std::fs::remove_file(&path) {
+        for (_, path) in self.files(cluster).await.unwrap_or_default() {
+            if let Err(error) = fs::remove_file(&path).await {
                 tracing::warn!(path = %path.display(), %error, "an unencrypted snapshot of etcd is \
                     no longer needed, but could not be deleted; delete the file by hand");
             }
@@ -92,10 +92,11 @@ impl Shelf {
     }
 
     /// Returns the snapshots of a cluster, oldest first.
-    fn files(&self, cluster_id: ClusterId) -> io::Result<Vec<(Timestamp, PathBuf)>> {
+    async fn files(&self, cluster_id: ClusterId) -> io::Result<Vec<(Timestamp, PathBuf)>> {
         let mut files = Vec::new();
-        for entry in std::fs::read_dir(&self.directory)? {
-            let path = entry?.path();
+        let mut entries = fs::read_dir(&self.directory).await?;
+        while let Some(entry) = entries.next_entry().await? {
+            let path = entry.path();
             if let Some(taken_at) = taken_at(&path, cluster_id) {
                 files.push((taken_at, path));
             }

@@ -28,6 +28,7 @@ pub(super) struct Output {
 #[derive(Debug, Default)]
 struct State {
     bytes: u64,
+    is_full: bool,
     files: usize,
     findings: Vec<Finding>,
     counts: BTreeMap<Table, usize>,
@@ -84,6 +85,7 @@ impl Output {
             let mut state = self.state();
             let bytes = state.bytes + (header.len() + content.len()) as u64;
             if bytes > self.size {
+                state.is_full = true;
                 let problem = format!(
                     "the dump has reached its limit of {} bytes; to collect more, dump again with \
                      a higher size limit (hcpctl: --size-limit BYTES)",
@@ -125,7 +127,7 @@ impl Output {
         essentials: &[String],
         verdict: Option<&Verdict>,
     ) -> io::Result<Report> {
-        let State { bytes, files, findings, counts, mut gaps, .. } =
+        let State { bytes, is_full, files, findings, counts, mut gaps, .. } =
             std::mem::take(&mut *self.state());
         gaps.extend(counts.iter().filter(|(_, count)| **count > FINDINGS).map(|(table, count)| {
             Gap {
@@ -151,6 +153,7 @@ impl Output {
             problems: verdict.map_or(findings.len(), |verdict| verdict.problems),
             gaps,
             is_empty,
+            is_cut_short: is_full,
             next_actions: Vec::new(),
         })
     }

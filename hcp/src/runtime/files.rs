@@ -140,7 +140,17 @@ impl DumpFiles {
 
     /// Serves the status page for these files until `stop` is cancelled.
     pub async fn serve(self, listener: TcpListener, stop: CancellationToken) {
-        admin::serve(listener, Routes::Files(self.judge().into()).into(), stop).await;
+        self.serve_as(Vec::new(), listener, stop).await;
+    }
+
+    /// Does the same, and also answers to these [DNS names](super::Config::page_hosts).
+    pub async fn serve_as(
+        self,
+        hosts: Vec<String>,
+        listener: TcpListener,
+        stop: CancellationToken,
+    ) {
+        admin::serve(listener, Routes::Files(self.judge().into()).into(), hosts, stop).await;
     }
 }
 

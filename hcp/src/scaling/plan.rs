@@ -98,6 +98,14 @@ pub enum Caution {
     OwnedByGitOps,
 }
 
+impl ScalePlan {
+    /// Returns `true` if the pools should get their nodes back, but none has a size to go back to.
+    #[must_use]
+    pub fn brings_no_nodes_back(&self) -> bool {
+        self.pools.iter().all(|pool| pool.cautions.contains(&Caution::NothingRecorded))
+    }
+}
+
 impl PoolChange {
     /// Plans the change of one pool.
     ///

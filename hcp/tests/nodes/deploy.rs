@@ -19,7 +19,7 @@ pub(crate) async fn repairs_and_backs_up(bed: &Bed) {
     bed.nodes.add_image("localhost/hcpctl:1", &[(program, "/bin/hcpctl")]).await.unwrap();
     run(Command::new("cp").args(["-r", "../deploy"]).arg(directory));
     let config = json!({
-        "listen": "0.0.0.0:8080", "etcd": { "access": "direct" }, "directory": "/var/lib/hcp",
+        "metrics": { "listen": "0.0.0.0:8081" }, "etcd": { "access": "direct" }, "directory": "/var/lib/hcp",
         "store": { "url": "/tmp", "recipients": [RECIPIENT] },
         "repairs": [{ "selector": {}, "replace_after": "10s" }],
         "backups": [{ "selector": {}, "schedule": "every 1m" }],

@@ -209,6 +209,12 @@ async fn all_manifests_have_their_permissions_and_limits_in_another_namespace() 
     let port = field("deployment hcp", r#"..ports[?(@.name=="metrics")].containerPort"#);
     assert_eq!(field("networkpolicy hcp-prometheus", "..ports[*].port"), port);
     assert!(field("deployment hcp", "..command[*]").ends_with(&format!("--metrics-port {port}")));
+    let base = Config::read(Path::new(DEPLOY).join("base/config.yaml")).unwrap();
+    let example = Config::read(Path::new(DEPLOY).join("example/config.yaml")).unwrap();
+    for config in [base, example] {
+        assert!(config.listen.ip().is_loopback());
+        assert_eq!(config.metrics.unwrap().listen.to_string(), format!("0.0.0.0:{port}"));
+    }
 
     let protect = Path::new(DEPLOY).join("protect");
     run(env.kubectl().args(["apply", "-n", "ops", "--warnings-as-errors", "-f"]).arg(protect));
@@ -219,4 +225,9 @@ async fn all_manifests_have_their_permissions_and_limits_in_another_namespace() 
     eventually("the role of the protector", PATIENCE, reads_ca).await.unwrap();
     assert!(may_protect("create pod/kamaji-etcd-2 --subresource portforward"));
     assert!(!may_protect("create pod/shop --subresource portforward"));
+
+    // The removal of docs/DEPLOY.md keeps the namespace, which may have the key of the backups.
+    let removed = run(env.kubectl().args(["delete", "-l", "!hcp/keep", "-k"]).arg(&overlay));
+    assert!(removed.contains("deployment.apps \"hcp\" deleted"), "{removed}");
+    assert_eq!(field("namespace ops", ".status.phase"), "Active");
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use hcp::runtime::{ClusterStatus, FleetStatus, Runtime};
+use hcp::runtime::{ClusterStatus, FleetStatus, Runtime, UnfinishedWork};
 use hcp_testkit::eventually;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
@@ -36,7 +36,7 @@ pub(super) async fn shows(port: u16, texts: &[&str]) -> String {
 pub(super) struct Served {
     pub(super) port: u16,
     stop: CancellationToken,
-    task: JoinSet<()>,
+    task: JoinSet<Result<(), UnfinishedWork>>,
 }
 
 impl Served {
@@ -44,7 +44,7 @@ impl Served {
         let (listener, stop) =
             (TcpListener::bind("127.0.0.1:0").await.unwrap(), CancellationToken::new());
         let port = listener.local_addr().unwrap().port();
-        Self { port, task: JoinSet::from_iter([runtime.run(listener, stop.clone())]), stop }
+        Self { port, task: JoinSet::from_iter([runtime.try_run(listener, stop.clone())]), stop }
     }
 
     /// Waits for such a status of `clusters/prod`.
@@ -61,8 +61,9 @@ impl Served {
         found.unwrap()
     }
 
-    pub(super) async fn stop(self) {
+    /// Returns the work that the stop has left.
+    pub(super) async fn stop(self) -> Option<UnfinishedWork> {
         self.stop.cancel();
-        self.task.join_all().await;
+        self.task.join_all().await.remove(0).err()
     }
 }

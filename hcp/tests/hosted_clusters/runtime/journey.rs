@@ -224,7 +224,37 @@ async fn the_page_has_the_recovery_point_of_a_recorded_cluster() {
     let metrics = get(served.port, "/metrics").await;
     assert!(metrics.contains("hcp_etcd_backup_recovery_point_timestamp_seconds{"), "{metrics}");
 
+    etcd.client("etcd-0").await.unwrap().put("last", "write", None).await.unwrap();
+    assert_eq!(served.stop().await, None);
     let store = BackupStore::directory(&directory).unwrap();
     let backup = store.fold("clusters/prod", Moment::Latest).await.unwrap();
-    assert_eq!(store.read(&backup, "late").await.unwrap().len(), 1);
+    for key in ["late", "last"] {
+        assert_eq!(store.read(&backup, key).await.unwrap().len(), 1, "{key}");
+    }
+
+    // This time, the last writes cannot be stored.
+    let served = Served::start(Runtime::from_config(env.client(), &config).unwrap()).await;
+    served.until(|prod| point(prod).is_some()).await;
+    let (folder, away) = (directory.path().join("clusters"), directory.path().join("away"));
+    std::fs::rename(&folder, away).unwrap();
+    std::fs::write(&folder, "").unwrap();
+    etcd.client("etcd-0").await.unwrap().put("lost", "write", None).await.unwrap();
+    assert_eq!(served.stop().await.unwrap().unrecorded_writes, ["clusters/prod"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_volumes_of_repaired_clusters_are_kept_by_default() {
+    let env = Box::pin(sample::management()).await;
+    let _prod = sample::cluster(&env, "prod", 1, |_| ()).await;
+    let _other = sample::cluster(&env, "other", 1, |_| ()).await;
+    kubectl(&env, "-n clusters label hostedcluster prod care=yes");
+    let directory = tempfile::tempdir().unwrap();
+    let config = json!({
+        "directory": directory.path(), "repairs": [{ "selector": { "matchLabels": { "care": "yes" } } }],
+    });
+    let config = Config::from_yaml(&config.to_string()).unwrap();
+    let served = Served::start(Runtime::from_config(env.client(), &config).unwrap()).await;
+    served.until(|prod| prod.actions.iter().any(|done| done.reason == "EtcdVolumeRetained")).await;
+    let kept = "get persistentvolumes -l etcd.hcp/kept-for-v1 -o jsonpath={..claimRef.namespace}";
+    assert_eq!(kubectl(&env, kept), "clusters-prod");
 }
