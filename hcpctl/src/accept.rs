@@ -11,7 +11,7 @@ use serde_json::json;
 
 use crate::cluster::{ClusterArg, Kube, Route};
 use crate::consent::Consent;
-use crate::exit::Exit;
+use crate::exit::{Finding, Findings};
 use crate::output::{Output, lines};
 use crate::time::duration;
 
@@ -37,7 +37,7 @@ pub(crate) struct Accept {
 }
 
 impl Accept {
-    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         let (cluster, management) = (self.cluster.id(kube)?, kube.connect().await?);
         let mut query = StatusQuery::default();
         (query.namespace, query.name) =
@@ -65,7 +65,7 @@ impl Accept {
             clusters.patch(&cluster.name, &PatchParams::default(), &Patch::Merge(&patch)).await?;
             output.either(format!("{subject}: {state}"), &result)?;
         }
-        Ok(Exit::Done)
+        Ok(Findings::NONE)
     }
 }
 
@@ -81,7 +81,7 @@ fn to_revoke(status: &ClusterStatus, wanted: &str) -> Result<Vec<String>> {
     if ids.is_empty() {
         let all: Vec<_> = status.acceptances.keys().cloned().collect();
         let all = if all.is_empty() { "none".to_owned() } else { all.join(", ") };
-        return Err(Exit::Refused
+        return Err(Finding::Refusal
             .because(format!("{wanted:?} is not accepted; the accepted problems are: {all}")));
     }
     Ok(ids)
@@ -121,7 +121,7 @@ fn choose(status: &ClusterStatus, wanted: &str) -> Result<(Vec<String>, String)>
         _ => {
             let ids = lines(all.filter_map(|problem| Some(format!("  {}", problem.ids.first()?))));
             let ids = if ids.is_empty() { "  none" } else { &ids };
-            Err(Exit::Refused.because(format!(
+            Err(Finding::Refusal.because(format!(
                 "{wanted:?} does not match exactly one problem; \
                     use one of the cluster's problem ids:\n{ids}"
             )))

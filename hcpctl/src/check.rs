@@ -11,7 +11,7 @@ use hcp::core::{ClusterName, Printable};
 
 use self::operator::Choice;
 use crate::cluster::{Connection, Kube};
-use crate::exit::{Exit, Strictness};
+use crate::exit::{Finding, Findings, Strictness};
 use crate::output::{Output, lines, note};
 
 #[derive(clap::Args)]
@@ -69,7 +69,7 @@ pub(crate) fn note_passed_over(reason: &str, files: &[String]) {
 }
 
 impl Check {
-    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         let mut reason = "there is nothing to check";
         let results = match (&self.cluster, self.operator, self.input()?) {
             (Some(cluster), _, change) => {
@@ -83,14 +83,14 @@ impl Check {
         output.show(&results)?;
         note_passed_over(reason, &results.passed_over);
         if !results.unreadable.is_empty() {
-            return Err(Exit::Failed.because(lines(&results.unreadable)));
+            return Err(Finding::Unchecked.because(lines(&results.unreadable)));
         }
         note(format!(
             "checked: {}; findings: {}",
             results.checked.join(", "),
             results.findings.len()
         ));
-        Ok(self.strictness.judge(results.worst()))
+        Ok(self.strictness.findings(results.worst()))
     }
 
     /// Reads the files, if there are any.

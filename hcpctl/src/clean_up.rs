@@ -8,7 +8,7 @@ use crate::cluster::{ClusterArg, Kube};
 use crate::consent::Consent;
 use crate::destination::Destination;
 use crate::events::Events;
-use crate::exit::Exit;
+use crate::exit::Findings;
 use crate::output::Output;
 use crate::runbook::reporter;
 
@@ -23,7 +23,7 @@ pub(crate) struct CleanUp {
 }
 
 impl CleanUp {
-    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         let cluster = self.cluster.id(kube)?.to_string();
         let sides = self.destination.connect(kube).await?;
         let (source, destination) = (&sides.source.client, &sides.destination.client);
@@ -31,7 +31,7 @@ impl CleanUp {
         let plan = hcp::runbooks::CleanUp::plan(source, destination, hub, &cluster).await?;
         if !plan.is_finished() {
             if !self.consent.ask(sides.place(), &plan, &plan, output).await? {
-                return Ok(Exit::Done);
+                return Ok(Findings::NONE);
             }
             let events = Events::of_cluster(destination, &cluster).or_on(source);
             events
@@ -43,6 +43,6 @@ impl CleanUp {
         }
         let json = json!({ "cluster": cluster, "result": "finished" });
         output.either(format!("the source has no objects of {cluster}"), &json)?;
-        Ok(Exit::Done)
+        Ok(Findings::NONE)
     }
 }

@@ -11,7 +11,7 @@ use hcp::etcd::kube::{Access, HostedEtcd};
 use kube::Client;
 
 use crate::exit::WrongName;
-use crate::invocation::note_kubeconfig_use;
+use crate::invocation::{note_current_context, note_kubeconfig_use};
 
 #[derive(clap::Args)]
 #[command(next_help_heading = "Global options")]
@@ -30,6 +30,8 @@ pub(crate) struct Kube {
 /// A client, and the words by which a person knows its server.
 pub(crate) struct Connection {
     pub(crate) client: Client,
+    /// `None` for the service account of a pod.
+    pub(crate) context: Option<String>,
     description: String,
 }
 
@@ -110,7 +112,12 @@ impl Connection {
     }
 
     async fn of(login: &Login) -> Result<Self> {
-        let (client, url) = login.connect().await?;
+        let mut pinned = login.clone();
+        if login.context.is_none() {
+            pinned.context = login.resolved_context().await?;
+            note_current_context(login.kubeconfig.as_deref(), pinned.context.as_deref());
+        }
+        let (client, url) = pinned.connect().await?;
         if login.kubeconfig.is_none() {
             note_kubeconfig_use();
         }
@@ -119,7 +126,7 @@ impl Connection {
         let context = login.context.as_ref().map(|name| format!(" (context {name})"));
         let user = login.as_user.as_ref().map(|name| format!(", as {name}"));
         let description = [server, context.as_deref(), user.as_deref()].into_iter().flatten();
-        Ok(Self { client, description: description.collect() })
+        Ok(Self { client, context: pinned.context, description: description.collect() })
     }
 
     /// Returns a client for single requests, for which a person waits.

@@ -6,7 +6,7 @@ use std::io::{self, IsTerminal as _, Write as _};
 use anyhow::Result;
 use serde::Serialize;
 
-use crate::exit::Exit;
+use crate::exit::Finding;
 use crate::output::{Output, note};
 
 #[derive(clap::Args)]
@@ -53,7 +53,7 @@ impl Consent {
             return Ok(true);
         }
         if !io::stdin().is_terminal() {
-            return Err(Exit::Usage.because(
+            return Err(Finding::Usage.because(
                 "there is no terminal to ask for confirmation; add --yes to run the plan \
                     without the question, or --dry-run to only print the plan",
             ));
@@ -62,7 +62,7 @@ impl Consent {
         let answer = tokio::task::spawn_blocking(|| io::stdin().lines().next()).await?;
         match answer.transpose()?.unwrap_or_default().trim().to_lowercase().as_str() {
             "y" | "yes" => Ok(true),
-            _ => Err(Exit::Refused.because("you have not agreed, so the plan was not run")),
+            _ => Err(Finding::Refusal.because("you have not agreed, so the plan was not run")),
         }
     }
 }

@@ -11,7 +11,7 @@ use hcp_metrics::dashboards::{DashboardRule, NameStyle, Template};
 use kube::Api;
 
 use crate::cluster::{Id, Kube};
-use crate::exit::Exit;
+use crate::exit::{Finding, Findings};
 use crate::output::{Output, note, print};
 
 #[derive(clap::Args)]
@@ -30,7 +30,7 @@ pub(crate) struct Dashboard {
 }
 
 impl Dashboard {
-    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         let template = match &self.template {
             Some(file) => Template::from_input(&Input::read([file])?)?,
             None => Template::shipped(),
@@ -46,11 +46,11 @@ impl Dashboard {
             note(&report);
         }
         if !report.is_allowed() {
-            return Ok(Exit::Refused);
+            return Ok(Finding::Refusal.into());
         }
         let Some(name) = &self.cluster else {
             let map = template.config_map(OPERATOR_NAMESPACE);
-            return output.document(yaml::to_string(&map)?, &map).map(|()| Exit::Done);
+            return output.document(yaml::to_string(&map)?, &map).map(|()| Findings::NONE);
         };
         let id = kube.id(name)?;
         let cluster_id = match self.cluster_id {
@@ -64,7 +64,7 @@ impl Dashboard {
         } else {
             output.document(yaml::to_string(&map)?, &map)?;
         }
-        Ok(Exit::Done)
+        Ok(Findings::NONE)
     }
 }
 

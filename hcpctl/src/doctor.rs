@@ -4,7 +4,7 @@ use anyhow::Result;
 use hcp::doctor::{self, Check};
 
 use crate::cluster::{Kube, Route};
-use crate::exit::{Exit, causes};
+use crate::exit::{Finding, Findings, causes};
 use crate::output::Output;
 use crate::selection::NO_MATCH;
 use crate::store::Store;
@@ -24,7 +24,7 @@ pub(crate) struct Doctor {
 }
 
 impl Doctor {
-    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         let mut doctor = doctor::Doctor::default();
         doctor.clusters.namespace.clone_from(&kube.namespace);
         doctor.clusters.selector = self.selector;
@@ -54,10 +54,7 @@ impl Doctor {
             NO_MATCH.clone_into(&mut miss.message);
         }
         output.either(&checkup, &checkup.checks)?;
-        Ok(if checkup.server_answers {
-            Exit::refused_unless(checkup.is_ok())
-        } else {
-            Exit::Failed
-        })
+        let unanswered = Finding::Unchecked.when(!checkup.server_answers);
+        Ok(Finding::Problem.when(!checkup.is_ok()).and(unanswered))
     }
 }

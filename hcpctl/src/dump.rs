@@ -9,7 +9,7 @@ use hcp::dump::{Dump, Report};
 use hcp::etcd::{Clock as _, SystemClock};
 
 use crate::cluster::{ClusterArg, Connection, Id, Kube, Route};
-use crate::exit::Exit;
+use crate::exit::{Finding, Findings};
 use crate::hints::with_hints;
 use crate::output::{Output, lines, note};
 use crate::progress::during;
@@ -59,7 +59,7 @@ pub(crate) struct Collect {
 }
 
 impl Collect {
-    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         let cluster = self.cluster.id(kube)?;
         let management = kube.connect_as(self.as_user.as_deref(), &self.as_group).await?;
         note(format!("management cluster: {management}"));
@@ -89,7 +89,7 @@ impl Collect {
         // The hint would name the flag that was given.
         let actions = if self.hosted { &[][..] } else { &report.next_actions };
         output.either(with_hints(&report, actions), &report)?;
-        Ok(Exit::Done)
+        Ok(Finding::Unfinished.when(report.is_cut_short))
     }
 }
 

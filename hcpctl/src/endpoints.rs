@@ -9,7 +9,7 @@ use hcp::etcd::{Client, ClientError, ClientOptions, DiscoveryError, Secret, Tls}
 
 pub(crate) use self::variables::has_variables;
 use self::variables::of_etcdctl;
-use crate::exit::Exit;
+use crate::exit::Finding;
 use crate::invocation::ETCD_HEADING as HEADING;
 use crate::output::note;
 
@@ -87,12 +87,12 @@ impl Endpoints {
 /// Explains a mistake in the endpoints with the flags of this program.
 pub(crate) fn in_flags(error: DiscoveryError) -> Error {
     match error {
-        DiscoveryError::Endpoint(error) => Exit::Usage.because(format!("--endpoints: {error}")),
+        DiscoveryError::Endpoint(error) => Finding::Usage.because(format!("--endpoints: {error}")),
         DiscoveryError::Client(ClientError::TlsMissing { url, .. }) => {
-            Exit::Usage.because(format!("{url} needs --cacert, and usually --cert and --key"))
+            Finding::Usage.because(format!("{url} needs --cacert, and usually --cert and --key"))
         }
         DiscoveryError::Client(ClientError::TlsUnused { url, .. }) => {
-            Exit::Usage.because(format!("{url} has no TLS; write https, or leave out --cacert"))
+            Finding::Usage.because(format!("{url} has no TLS; write https, or leave out --cacert"))
         }
         other => other.into(),
     }
@@ -113,7 +113,7 @@ impl Credentials {
         };
         // etcdctl takes NAME:PASSWORD, which the next command would repeat.
         if name.is_empty() || name.contains(':') {
-            return Err(Exit::Usage
+            return Err(Finding::Usage
                 .because("--user takes only a name; the password belongs in --password-file"));
         }
         Ok(Some((name.clone(), Secret::from_file(file).context("cannot use --password-file")?)))
@@ -122,12 +122,10 @@ impl Credentials {
     /// Refuses the flags for a hosted cluster, which would not use them.
     pub(crate) fn check_unused(&self) -> Result<()> {
         match self.cacert {
-            Some(_) => Err(Exit::Usage
+            Some(_) => Err(Finding::Usage
                 .because("a hosted cluster has its own certificates; leave out --cacert")),
-            None if self.user.is_some() => {
-                Err(Exit::Usage
-                    .because("the etcd of a hosted cluster has no users; leave out --user"))
-            }
+            None if self.user.is_some() => Err(Finding::Usage
+                .because("the etcd of a hosted cluster has no users; leave out --user")),
             None => Ok(()),
         }
     }

@@ -1,7 +1,8 @@
-//! Exit codes, and the last words of a command that has failed.
+//! The exit status, and the last words of a command that has failed.
+//!
+//! A command returns its [`Findings`], or an error. Only [`Findings::exit_status`] knows the codes.
 
 use std::fmt;
-use std::process::ExitCode;
 
 use anyhow::Error;
 use hcp::NextAction;
@@ -12,25 +13,42 @@ use hcp::etcd::kube::SetRestoreError;
 use hcp::etcd::recovery::ReplacementError;
 use hcp::runbooks::{RunbookError, Stopped};
 
-use crate::hints::{backup_error, data_loss, hint_after, of_plain_restore, with_hints};
+use crate::hints::{backup_error, data_doubt, hint_after, of_plain_restore, with_hints};
 use crate::invocation::CLUSTER;
 use crate::output::note;
 
 pub(crate) const HELP: &str = "Exit codes: 0 done, 1 refused or needs attention, 2 wrong usage, \
                                3 failed or could not check, 130 interrupted";
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Exit {
-    Done = 0,
-    Refused = 1,
-    Usage = 2,
-    Failed = 3,
-    Interrupted = 130,
+/// A reason why a command must not report success.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Finding {
+    /// A check, a plan or the user has said no.
+    Refusal,
+    /// A cluster or a store needs attention.
+    Problem,
+    /// The store cannot tell which data are the right ones.
+    DataInDoubt,
+    /// A part of the job is not done, or was abandoned.
+    Unfinished,
+    /// The command line is wrong.
+    Usage,
+    /// Something could not be checked.
+    Unchecked,
+    /// The work has failed.
+    Failure,
+    /// A signal has ended the work.
+    Interruption,
 }
 
-/// An error that knows its exit code.
+/// All that a command has found.
+#[derive(Clone, Debug)]
+#[must_use = "the findings decide the exit status"]
+pub(crate) struct Findings(Vec<Finding>);
+
+/// An error that knows its kind.
 #[derive(Debug)]
-struct Ended(Exit, String);
+struct Ended(Finding, String);
 
 /// The message for an argument that cannot name an object. Another command may be meant.
 #[derive(Debug)]
@@ -43,9 +61,10 @@ pub(crate) struct Strictness {
     strict: bool,
 }
 
-impl Exit {
-    pub(crate) const fn refused_unless(is_good: bool) -> Self {
-        if is_good { Self::Done } else { Self::Refused }
+impl Finding {
+    /// Returns this finding if it applies, and otherwise none.
+    pub(crate) fn when(self, applies: bool) -> Findings {
+        if applies { self.into() } else { Findings::NONE }
     }
 
     pub(crate) fn because(self, message: impl Into<String>) -> Error {
@@ -53,10 +72,36 @@ impl Exit {
     }
 }
 
+impl Findings {
+    /// The command has done its whole job, and nothing needs attention.
+    pub(crate) const NONE: Self = Self(Vec::new());
+
+    pub(crate) fn and(mut self, others: Self) -> Self {
+        self.0.extend(others.0);
+        self
+    }
+
+    pub(crate) const fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Returns the highest code of all findings.
+    pub(crate) fn exit_status(&self) -> u8 {
+        let code = |finding: &Finding| match finding {
+            Finding::Refusal | Finding::Problem | Finding::DataInDoubt | Finding::Unfinished => 1,
+            Finding::Usage => 2,
+            Finding::Unchecked | Finding::Failure => 3,
+            Finding::Interruption => 130,
+        };
+        self.0.iter().map(code).max().unwrap_or(0)
+    }
+}
+
 impl Strictness {
-    pub(crate) fn judge(&self, worst: Option<Severity>) -> Exit {
+    /// Returns the findings of a check whose worst result has this severity.
+    pub(crate) fn findings(&self, worst: Option<Severity>) -> Findings {
         let limit = if self.strict { Severity::Warning } else { Severity::Refusal };
-        Exit::refused_unless(worst < Some(limit))
+        Finding::Refusal.when(worst >= Some(limit))
     }
 }
 
@@ -80,13 +125,15 @@ pub(crate) fn causes(error: &(dyn std::error::Error + 'static)) -> Vec<String> {
     texts
 }
 
-/// Prints an error with its causes, and returns its code. `selected` is the cluster that the
+/// Prints an error with its causes, and returns its kind. `selected` is the cluster that the
 /// command line has only selected by its labels.
-pub(crate) fn report(error: &Error, selected: Option<&str>) -> Exit {
+pub(crate) fn report(error: &Error, selected: Option<&str>) -> Findings {
     let text = format!("error: {}", causes(&**error).join("\n  because "));
     let mut actions = NextAction::of_error(&**error);
-    // A loss has hints with the exact moment.
-    actions.retain(|action| *action != NextAction::NameMoment || data_loss(error).is_none());
+    // A doubt has hints that name the exact data.
+    if data_doubt(error).is_some() {
+        actions.clear();
+    }
     let mut text = with_hints(text, &actions);
     let refusal = of_plain_restore(error);
     text.extend(
@@ -102,38 +149,45 @@ pub(crate) fn report(error: &Error, selected: Option<&str>) -> Exit {
         }
         None => note(text),
     }
-    if let Some(Ended(exit, _)) = error.downcast_ref() {
-        return *exit;
+    kind_of(error).into()
+}
+
+fn kind_of(error: &Error) -> Finding {
+    let stopped = error.downcast_ref::<Stopped>();
+    if let Some(Ended(finding, _)) = error.downcast_ref() {
+        return *finding;
     }
     if error.is::<WrongName>() {
-        return Exit::Usage;
+        return Finding::Usage;
     }
-    if matches!(backup_error(error), Some(BackupError::DataLost(_) | BackupError::Refused(_))) {
-        return Exit::Refused;
+    if data_doubt(error).is_some() || matches!(backup_error(error), Some(BackupError::Refused(_))) {
+        return Finding::Refusal;
     }
     if let Some(SetRestoreError::CannotStart { .. } | SetRestoreError::SetDeleted { .. }) =
         error.downcast_ref()
     {
-        return Exit::Refused;
+        return Finding::Refusal;
     }
-    if error.downcast_ref().is_some_and(ReplacementError::is_refusal) {
-        return Exit::Refused;
+    if error.downcast_ref().is_some_and(ReplacementError::is_refusal)
+        || crate::hints::store::is_refusal(error)
+    {
+        return Finding::Refusal;
     }
     // As for the commands that read a backup.
     if stopped.is_some_and(|stopped| stopped.has("unknown-backup")) {
-        return Exit::Failed;
+        return Finding::Failure;
     }
     let runbook = stopped.map(|stopped| &stopped.error);
     match (runbook, error.downcast_ref()) {
         (Some(RunbookError::Refused(_) | RunbookError::Taken { .. }), _)
-        | (_, Some(PauseError::Refused(_))) => Exit::Refused,
-        _ => Exit::Failed,
+        | (_, Some(PauseError::Refused(_))) => Finding::Refusal,
+        _ => Finding::Failure,
     }
 }
 
-impl From<Exit> for ExitCode {
-    fn from(exit: Exit) -> Self {
-        Self::from(exit as u8)
+impl From<Finding> for Findings {
+    fn from(finding: Finding) -> Self {
+        Self(vec![finding])
     }
 }
 

@@ -1,10 +1,11 @@
 //! The command line of this process. Each printed command gets the same cluster, store and etcd.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::env;
-use std::path::{self, PathBuf};
-use std::sync::OnceLock;
+use std::path::{self, Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, OnceLock, PoisonError};
 
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Command};
@@ -18,6 +19,8 @@ pub(crate) const ETCD_HEADING: &str = "Any etcd";
 
 static MATCHES: OnceLock<ArgMatches> = OnceLock::new();
 static HAS_USED_KUBECONFIG: AtomicBool = AtomicBool::new(false);
+/// The current context of each kubeconfig that was used without `--context`. `None` is the default file.
+static CURRENT_CONTEXTS: Mutex<BTreeMap<Option<PathBuf>, String>> = Mutex::new(BTreeMap::new());
 
 struct Invocation {
     root: Command,
@@ -44,6 +47,13 @@ pub(crate) fn note_kubeconfig_use() {
     HAS_USED_KUBECONFIG.store(true, Ordering::Relaxed);
 }
 
+/// From now on, printed commands name this context of the file. Another context may be the current
+/// one by the time that somebody pastes them.
+pub(crate) fn note_current_context(file: Option<&Path>, context: Option<&str>) {
+    let mut contexts = CURRENT_CONTEXTS.lock().unwrap_or_else(PoisonError::into_inner);
+    contexts.extend(context.map(|name| (file.map(Path::to_owned), name.to_owned())));
+}
+
 /// Adds the caller's flags to each command in a message.
 pub(crate) fn complete_commands(message: &str) -> Cow<'_, str> {
     ShellCommand::replace_in(message, |command| match Invocation::current() {
@@ -61,6 +71,19 @@ pub(crate) fn without(ids: &[&str]) -> ShellCommand {
     for argument in &invocation.given {
         if argument.id() != "yes" && !ids.contains(&argument.id()) {
             command = argument.add_to(command);
+        }
+    }
+    // `complete_commands` adds no context to a command that names its file.
+    for (file, context) in [
+        ("kubeconfig", "context"),
+        ("to_kubeconfig", "to_context"),
+        ("hub_kubeconfig", "hub_context"),
+    ] {
+        if invocation.has(file)
+            && !invocation.has(context)
+            && let Some(name) = invocation.context(file, context)
+        {
+            command = command.flag(&format!("--{}", context.replace('_', "-")), name);
         }
     }
     command
@@ -109,10 +132,24 @@ impl Invocation {
             if let Some(plain) = command.without_placeholder(other)
                 && let Some((kubeconfig, context)) = self.connection_to(other)
             {
-                return plain.on_cluster(kubeconfig.as_deref(), context);
+                return plain.on_cluster(kubeconfig.as_deref(), context.as_deref());
             }
         }
-        command.on_cluster(self.kubeconfig().as_deref(), self.value("context"))
+        let context = if uses_cluster(&command) {
+            self.context("kubeconfig", "context")
+        } else {
+            self.value("context").map(str::to_owned)
+        };
+        command.on_cluster(self.kubeconfig().as_deref(), context.as_deref())
+    }
+
+    /// Returns the context that was given or used. `file` and `context` are the ids of the flags.
+    fn context(&self, file: &str, context: &str) -> Option<String> {
+        if let Some(given) = self.value(context) {
+            return Some(given.to_owned());
+        }
+        let contexts = CURRENT_CONTEXTS.lock().unwrap_or_else(PoisonError::into_inner);
+        contexts.get(&self.value(file).map(PathBuf::from)).cloned()
     }
 
     /// Adds the name of the cluster, and those flags for the store and for etcd that the command takes.
@@ -170,7 +207,7 @@ impl Invocation {
     }
 
     /// Returns the kubeconfig and the context of another cluster, if the caller has named that cluster.
-    fn connection_to(&self, cluster: OtherCluster) -> Option<(Option<PathBuf>, Option<&str>)> {
+    fn connection_to(&self, cluster: OtherCluster) -> Option<(Option<PathBuf>, Option<String>)> {
         let (file, context) = match cluster {
             OtherCluster::Destination if self.path == ["recover"] => ("kubeconfig", "context"),
             OtherCluster::Destination => ("to_kubeconfig", "to_context"),
@@ -180,7 +217,7 @@ impl Invocation {
         if !self.has(file) && !self.has(context) && file != "kubeconfig" {
             return None;
         }
-        Some((self.file(file).or_else(|| self.kubeconfig()), self.value(context)))
+        Some((self.file(file).or_else(|| self.kubeconfig()), self.context(file, context)))
     }
 
     fn kubeconfig(&self) -> Option<PathBuf> {
@@ -245,6 +282,15 @@ impl GivenArgument {
                 self.values.iter().fold(command, |command, value| command.flag(&flag, value))
             }
         }
+    }
+}
+
+/// Returns `false` for a command that needs only a store, or only the members of etcd.
+fn uses_cluster(command: &ShellCommand) -> bool {
+    match command.arguments().take(3).collect::<Vec<_>>()[..] {
+        _ if command.has_flag("--endpoints") || command.has_flag("--data-dir") => false,
+        ["hcpctl", "backup", verb] => matches!(verb, "take" | "record" | "salvage" | "delete"),
+        _ => true,
     }
 }
 

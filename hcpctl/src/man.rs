@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context as _, Result};
 
-use crate::exit::Exit;
+use crate::exit::Findings;
 use crate::output::{Output, note};
 
 #[derive(clap::Args)]
@@ -15,7 +15,7 @@ pub(crate) struct Man {
 }
 
 impl Man {
-    pub(crate) fn run(self, command: clap::Command, output: Output) -> Result<Exit> {
+    pub(crate) fn run(self, command: clap::Command, output: Output) -> Result<Findings> {
         output.only_text()?;
         let shown = self.directory.display();
         fs::create_dir_all(&self.directory)
@@ -24,6 +24,6 @@ impl Man {
                 format!("cannot write the man pages to {shown}; choose a writable directory")
             })?;
         note(format!("the man pages are in {shown}"));
-        Ok(Exit::Done)
+        Ok(Findings::NONE)
     }
 }

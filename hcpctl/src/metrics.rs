@@ -17,7 +17,7 @@ use self::proxy::Proxy;
 use self::rules::{Labels, OneList, Rules, SumFlag, TargetLabels, with_sums};
 use crate::cluster::Kube;
 use crate::dashboard::Dashboard;
-use crate::exit::{Exit, Strictness};
+use crate::exit::{Findings, Strictness};
 use crate::output::{Output, note, print};
 
 #[derive(clap::Subcommand)]
@@ -58,7 +58,7 @@ pub(crate) enum Command {
 }
 
 impl Command {
-    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         match self {
             Self::Dashboard(dashboard) => dashboard.run(kube, output).await,
             Self::Derive(derive) => derive.run(kube, output).await,
@@ -68,7 +68,7 @@ impl Command {
             Self::Explain { rules, series, labels } => {
                 output.only_text()?;
                 print(rules.read(None)?.explain(&series, labels.compat())?)?;
-                Ok(Exit::Done)
+                Ok(Findings::NONE)
             }
             Self::Lint { rules, payload, target, sum, strictness } => {
                 let rules = with_sums(target.give(rules.read(RuleFiles::find_sre)?)?, sum.sums()?);
@@ -82,7 +82,7 @@ impl Command {
                 let report = rules.lint(&payloads)?;
                 output.show(&report)?;
                 note(format!("findings: {}", report.findings.len()));
-                Ok(strictness.judge(report.worst()))
+                Ok(strictness.findings(report.worst()))
             }
         }
     }

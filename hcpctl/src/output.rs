@@ -11,7 +11,7 @@ use hcp::core::redact;
 use serde::Serialize;
 
 use crate::colour::coloured;
-use crate::exit::Exit;
+use crate::exit::Finding;
 use crate::invocation::complete_commands;
 pub(crate) use crate::service::log::note;
 
@@ -46,7 +46,7 @@ impl Output {
         match self {
             Self::Text => Ok(()),
             Self::Json => {
-                Err(Exit::Usage.because("this command has no JSON output; leave out -o json"))
+                Err(Finding::Usage.because("this command has no JSON output; leave out -o json"))
             }
         }
     }

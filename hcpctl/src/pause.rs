@@ -18,7 +18,7 @@ use serde_json::json;
 use crate::cluster::{Id, Kube};
 use crate::consent::Consent;
 use crate::events::Events;
-use crate::exit::Exit;
+use crate::exit::{Finding, Findings};
 use crate::output::{Output, lines, note};
 use crate::progress::during;
 use crate::selection::{Answer, Selected, Selection};
@@ -54,7 +54,7 @@ struct Shared {
 }
 
 impl Pause {
-    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         let work = async |client: &Client, target: &Target| self.pause(client, target).await;
         self.shared.run(kube, &self.action(), output, work).await
     }
@@ -86,14 +86,14 @@ impl Pause {
                  capi-provider) may still be running; before you rely on the pause, make sure \
                  that this Deployment is scaled to zero and has no pod; only these parts are paused:"
             );
-            return Answer::new(format!("{text}\n{evidence}"), &proof, Exit::Refused);
+            return Answer::new(format!("{text}\n{evidence}"), &proof, Finding::Unfinished.into());
         }
-        Answer::new(format!("{target} is paused:\n{evidence}"), &proof, Exit::Done)
+        Answer::new(format!("{target} is paused:\n{evidence}"), &proof, Findings::NONE)
     }
 }
 
 impl Unpause {
-    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         let work = async |client: &Client, target: &Target| self.unpause(client, target).await;
         self.shared.run(kube, "end the pause", output, work).await
     }
@@ -135,7 +135,7 @@ impl Unpause {
         Answer::new(
             lines(written.chain(left)),
             &json,
-            Exit::refused_unless(unpaused.left.is_empty()),
+            Finding::Unfinished.when(!unpaused.left.is_empty()),
         )
     }
 }
@@ -148,7 +148,7 @@ impl Shared {
         action: &str,
         output: Output,
         work: impl AsyncFn(&Client, &Target) -> Result<Answer>,
-    ) -> Result<Exit> {
+    ) -> Result<Findings> {
         let (clusters, management) = (self.clusters.find(kube).await?, kube.connect().await?);
         let (mut targets, mut has_other_owner) = (BTreeMap::new(), false);
         for id in clusters.ids() {
@@ -181,7 +181,7 @@ impl Shared {
             Selected::Labelled(ids) => ids.iter().map(row).collect(),
         };
         if !self.consent.ask(&management, lines(targets.keys().map(line)), &json, output).await? {
-            return Ok(Exit::refused_unless(!has_other_owner));
+            return Ok(Finding::Refusal.when(has_other_owner));
         }
         clusters
             .each(output, async |id| work(&management.client, &targets[&id.to_string()]).await)

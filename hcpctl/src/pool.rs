@@ -14,7 +14,7 @@ use kube::api::Api;
 
 use self::scale::Scale;
 use crate::cluster::{Connection, Kube};
-use crate::exit::Exit;
+use crate::exit::{Finding, Findings};
 use crate::output::Output;
 
 #[derive(clap::Subcommand)]
@@ -54,18 +54,18 @@ pub(crate) struct Preview {
 }
 
 impl Preview {
-    pub(crate) fn run(self, output: Output) -> Result<Exit> {
+    pub(crate) fn run(self, output: Output) -> Result<Findings> {
         let before = Manifests::from_input(&Input::read([self.before])?)?;
         let after = Manifests::from_input(&Input::read([self.after])?)?;
         let previews = preview_all(&before, &after)?;
         output.show(&previews)?;
-        let is_allowed = previews.pools.iter().all(|pool| pool.effect() != Effect::Refused);
-        Ok(if previews.is_complete() { Exit::refused_unless(is_allowed) } else { Exit::Failed })
+        let is_refused = previews.pools.iter().any(|pool| pool.effect() == Effect::Refused);
+        Ok(Finding::Refusal.when(is_refused).and(Finding::Unchecked.when(!previews.is_complete())))
     }
 }
 
 impl OnCluster {
-    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         match self {
             Self::Status(status) => status.run(kube, output).await,
             Self::Scale(scale) => scale.run(kube, output).await,
@@ -74,7 +74,7 @@ impl OnCluster {
 }
 
 impl Status {
-    async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         let id = kube.id(&self.pool)?;
         let management = kube.connect().await?;
         let pool =
@@ -87,8 +87,8 @@ impl Status {
         let diagnosis = PoolStatus::diagnose(&management.client, hosted.as_ref(), &pool).await;
         output.show(&diagnosis)?;
         Ok(match diagnosis.state {
-            State::Unknown => Exit::Failed,
-            state => Exit::refused_unless(state != State::Stuck),
+            State::Unknown => Finding::Unchecked.into(),
+            state => Finding::Problem.when(state == State::Stuck),
         })
     }
 }

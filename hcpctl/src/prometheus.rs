@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use anyhow::Result;
 use hcp::usage::{PrometheusApi, PrometheusError};
 
-use crate::exit::Exit;
+use crate::exit::Finding;
 
 const TOKEN_VARIABLE: &str = "HCP_PROMETHEUS_TOKEN";
 
@@ -23,7 +23,7 @@ pub(crate) struct PrometheusLogin {
 impl PrometheusLogin {
     pub(crate) fn api(&self, url: &str) -> Result<PrometheusApi> {
         let wrong = |error: PrometheusError| match error {
-            PrometheusError::Setting(problem) => Exit::Usage.because(problem),
+            PrometheusError::Setting(problem) => Finding::Usage.because(problem),
             other => other.into(),
         };
         let mut api = PrometheusApi::new(url).map_err(wrong)?;

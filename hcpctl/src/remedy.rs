@@ -6,7 +6,7 @@ use serde_json::json;
 
 use crate::cluster::{ClusterArg, Kube};
 use crate::consent::Consent;
-use crate::exit::Exit;
+use crate::exit::{Finding, Findings};
 use crate::output::{Output, lines};
 use crate::progress::during;
 
@@ -44,7 +44,7 @@ pub(crate) struct OfObject {
 }
 
 impl Command {
-    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         let (remedy, OfCluster { cluster, consent }) = match self {
             Self::ReleaseMachines(it) => (SafeRemedy::ReleaseMachines, it),
             Self::AdoptMachine(it) => (SafeRemedy::AdoptMachine(it.object), it.shared),
@@ -57,11 +57,11 @@ impl Command {
         let plan =
             during("checking the condition", remedy.plan(&management.client, cluster)).await?;
         if !consent.ask(&management, &plan, &plan, output).await? {
-            return Ok(Exit::Done);
+            return Ok(Findings::NONE);
         }
         let left = during("applying the remedy", plan.run()).await?;
         let text = lines(left.iter().map(|work| format!("left to do: {work:#}")));
         output.either(if left.is_empty() { "done" } else { &text }, &json!({ "left": left }))?;
-        Ok(Exit::refused_unless(left.is_empty()))
+        Ok(Finding::Unfinished.when(!left.is_empty()))
     }
 }

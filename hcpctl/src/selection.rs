@@ -10,7 +10,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::cluster::{Id, Kube};
-use crate::exit::{self, Exit};
+use crate::exit::{self, Findings};
 use crate::output::Output;
 
 #[derive(clap::Args)]
@@ -34,7 +34,7 @@ pub(crate) enum Selected {
 pub(crate) struct Answer {
     text: String,
     json: Value,
-    exit: Exit,
+    findings: Findings,
 }
 
 impl Selection {
@@ -64,23 +64,23 @@ impl Selected {
         }
     }
 
-    /// Works on one cluster after the other, also after a failure. Prints the results, and returns the worst exit code.
+    /// Works on one cluster after the other, also after a failure. Prints the results, and returns all findings.
     pub(crate) async fn each(
         &self,
         output: Output,
         work: impl AsyncFn(&Id) -> Result<Answer>,
-    ) -> Result<Exit> {
+    ) -> Result<Findings> {
         if let Self::Named(id) = self {
             return Box::pin(work(id)).await?.show(output);
         }
-        let (mut worst, mut rows) = (Exit::Done, Vec::new());
+        let (mut all, mut rows) = (Findings::NONE, Vec::new());
         for id in self.ids() {
-            let (exit, field, value) = match Box::pin(work(id)).await {
-                Ok(Answer { text, json, exit }) => {
+            let (findings, field, value) = match Box::pin(work(id)).await {
+                Ok(Answer { text, json, findings }) => {
                     if output == Output::Text {
                         output.either(format!("== {id}\n{text}"), &json)?;
                     }
-                    (exit, "result", json)
+                    (findings, "result", json)
                 }
                 Err(error) => {
                     let message = json!(exit::causes(&*error).join(": "));
@@ -94,25 +94,30 @@ impl Selected {
                     )
                 }
             };
-            rows.push(json!({ "cluster": id.to_string(), "exit_code": exit as u8, field: value }));
-            worst = worst.max(exit);
+            let code = findings.exit_status();
+            rows.push(json!({ "cluster": id.to_string(), "exit_code": code, field: value }));
+            all = all.and(findings);
         }
         if output == Output::Json {
             output.either("", &rows)?;
         }
-        Ok(worst)
+        Ok(all)
     }
 }
 
 impl Answer {
-    pub(crate) fn new(text: impl Display, json: &impl Serialize, exit: Exit) -> Result<Self> {
-        Ok(Self { text: text.to_string(), json: serde_json::to_value(json)?, exit })
+    pub(crate) fn new(
+        text: impl Display,
+        json: &impl Serialize,
+        findings: Findings,
+    ) -> Result<Self> {
+        Ok(Self { text: text.to_string(), json: serde_json::to_value(json)?, findings })
     }
 
-    /// Prints the result, and returns its exit code.
-    pub(crate) fn show(self, output: Output) -> Result<Exit> {
+    /// Prints the result, and returns its findings.
+    pub(crate) fn show(self, output: Output) -> Result<Findings> {
         output.either(self.text, &self.json)?;
-        Ok(self.exit)
+        Ok(self.findings)
     }
 }
 

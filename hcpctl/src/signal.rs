@@ -6,7 +6,7 @@ use anyhow::Result;
 #[cfg(unix)]
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-use crate::exit::Exit;
+use crate::exit::{Finding, Findings};
 
 /// SIGTERM and Ctrl-C.
 pub(crate) struct Terminations {
@@ -87,14 +87,14 @@ fn ends_at_hangup() -> bool {
 
 /// Drops the work at a signal, which removes its temporary files, and says how to go on.
 pub(crate) fn interruptible(
-    work: impl Future<Output = Result<Exit>>,
+    work: impl Future<Output = Result<Findings>>,
     remedy: &'static str,
-) -> impl Future<Output = Result<Exit>> {
+) -> impl Future<Output = Result<Findings>> {
     let work = Box::pin(work);
     async move {
         tokio::select! {
             biased;
-            Ok(()) = received() => Err(Exit::Interrupted.because(format!("interrupted; {remedy}"))),
+            Ok(()) = received() => Err(Finding::Interruption.because(format!("interrupted; {remedy}"))),
             result = work => result,
         }
     }

@@ -9,7 +9,7 @@ use hcp::core::version::{ClusterVersions, SkewVerdict};
 use serde_json::json;
 
 use crate::cluster::Kube;
-use crate::exit::{Exit, Strictness};
+use crate::exit::{Finding, Findings, Strictness};
 use crate::output::Output;
 
 #[derive(clap::Args)]
@@ -25,7 +25,7 @@ pub(crate) struct Skew {
 }
 
 impl Skew {
-    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         let versions = if self.filename.is_empty() {
             let read = ClusterVersions::read(&kube.connect().await?.client).await;
             read.context("cannot read the versions of the cluster")?
@@ -52,11 +52,8 @@ impl Skew {
             "minor_versions_behind": status.minor_versions_behind,
         });
         output.either(text.concat(), &json)?;
-        Ok(if verdict == SkewVerdict::Unknown {
-            Exit::Failed
-        } else {
-            self.strictness.judge(report.worst())
-        })
+        let unknown = Finding::Unchecked.when(verdict == SkewVerdict::Unknown);
+        Ok(self.strictness.findings(report.worst()).and(unknown))
     }
 }
 

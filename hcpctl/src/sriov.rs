@@ -6,7 +6,7 @@ use hcp::core::platform::sriov_manifests;
 use hcp::core::yaml;
 use serde_json::json;
 
-use crate::exit::Exit;
+use crate::exit::Findings;
 use crate::output::Output;
 
 #[derive(clap::Args)]
@@ -20,7 +20,7 @@ pub(crate) struct Sriov {
 }
 
 impl Sriov {
-    pub(crate) fn run(self, output: Output) -> Result<Exit> {
+    pub(crate) fn run(self, output: Output) -> Result<Findings> {
         let objects = if self.operator_config {
             vec![sriov_operator_config()]
         } else {
@@ -29,7 +29,7 @@ impl Sriov {
         let documents = objects.iter().map(yaml::to_string).collect::<Result<Vec<_>, _>>()?;
         let list = json!({ "apiVersion": "v1", "kind": "List", "items": objects });
         output.document(documents.join("---\n"), &list)?;
-        Ok(Exit::Done)
+        Ok(Findings::NONE)
     }
 }
 

@@ -10,7 +10,7 @@ use hcp::runtime::{ClusterObservation, DumpFiles, FleetStatus, Part, Severity, S
 use kube::ResourceExt as _;
 
 use crate::cluster::{Kube, Route};
-use crate::exit::Exit;
+use crate::exit::{Finding, Findings};
 use crate::output::{Output, lines, note};
 use crate::selection::NO_MATCH;
 use crate::store::Store;
@@ -51,7 +51,7 @@ pub(crate) struct Status {
 }
 
 impl Status {
-    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         if !self.file.is_empty() {
             let mut files = DumpFiles::read_all(&self.file, self.at)?;
             let namespace = kube.namespace.as_deref().filter(|_| !self.all_namespaces);
@@ -97,8 +97,10 @@ impl Status {
         }
         Ok(match fleet.severity() {
             // As with an empty store, no cluster is known to have a backup.
-            Severity::Ok if self.store.is_given() && query.store.is_none() => Exit::Refused,
-            _ => exit(&fleet),
+            Severity::Ok if self.store.is_given() && query.store.is_none() => {
+                Finding::Problem.into()
+            }
+            _ => findings(&fleet),
         })
     }
 }
@@ -154,7 +156,7 @@ fn select(
     Ok(())
 }
 
-fn of_dump(files: &DumpFiles, lists_gaps: bool, output: Output) -> Result<Exit> {
+fn of_dump(files: &DumpFiles, lists_gaps: bool, output: Output) -> Result<Findings> {
     let fleet = files.judge();
     if let [one] = fleet.clusters.as_slice() {
         let one = worded(one, lists_gaps);
@@ -172,13 +174,13 @@ fn of_dump(files: &DumpFiles, lists_gaps: bool, output: Output) -> Result<Exit> 
         );
     }
 
-    Ok(exit(&fleet))
+    Ok(findings(&fleet))
 }
 
-fn exit(fleet: &FleetStatus) -> Exit {
+fn findings(fleet: &FleetStatus) -> Findings {
     match fleet.severity() {
-        Severity::Ok => Exit::Done,
-        Severity::Unknown => Exit::Failed,
-        _ => Exit::Refused,
+        Severity::Ok => Findings::NONE,
+        Severity::Unknown => Finding::Unchecked.into(),
+        _ => Finding::Problem.into(),
     }
 }

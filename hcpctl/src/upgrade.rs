@@ -19,7 +19,7 @@ use self::flags::{AlertGate, Clusters, Goal, Pace, Pools};
 use crate::cluster::{Kube, Route};
 use crate::consent::Consent;
 use crate::events::Events;
-use crate::exit::{Exit, Strictness};
+use crate::exit::{Finding, Findings, Strictness};
 use crate::hints::with_hints;
 use crate::output::{Output, lines, note};
 use crate::progress::{Bar, fitted};
@@ -91,7 +91,7 @@ pub(crate) struct Run {
 }
 
 impl Command {
-    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         match self {
             Self::Check { source, strictness, goal } => {
                 let fleet = source.read(kube).await?;
@@ -104,7 +104,7 @@ impl Command {
                     NextAction::of_findings(checks.iter().flat_map(UpgradeCheck::findings));
                 output.either(with_hints(text, &actions), &checks)?;
                 let worst = checks.iter().filter_map(UpgradeCheck::worst).max();
-                Ok(if_readable(&clusters, strictness.judge(worst)))
+                Ok(strictness.findings(worst).and(unreadable(&clusters)))
             }
             Self::Plan { source, pools, goal, pace } => {
                 let fleet = source.read(kube).await?;
@@ -114,7 +114,7 @@ impl Command {
                 let plan =
                     upgrade.plan(&fleet.clusters().collect::<Vec<_>>(), SystemClock.now())?;
                 output.either(with_hints(&plan, &plan.next_actions()), &plan)?;
-                Ok(if_readable(&clusters, Exit::refused_unless(!plan.needs_attention())))
+                Ok(Finding::Problem.when(plan.needs_attention()).and(unreadable(&clusters)))
             }
             Self::Run(run) => Box::pin(run.run(kube, output)).await,
             Self::Status(source) => {
@@ -123,8 +123,8 @@ impl Command {
                 let all: Vec<_> =
                     clusters.iter().map(|it| UpgradeStatus::of(it, SystemClock.now())).collect();
                 output.either(lines(&all), &all)?;
-                let is_fine = !all.iter().any(UpgradeStatus::needs_attention);
-                Ok(if_readable(&clusters, Exit::refused_unless(is_fine)))
+                let needs_attention = all.iter().any(UpgradeStatus::needs_attention);
+                Ok(Finding::Problem.when(needs_attention).and(unreadable(&clusters)))
             }
         }
     }
@@ -140,7 +140,7 @@ impl Source {
 }
 
 impl Run {
-    async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         if self.whole {
             self.store.require_recipients()?;
         }
@@ -173,6 +173,7 @@ impl Run {
             });
         }
         let plan = upgrader.plan().await?;
+        let backs_up = pools.is_none() && (self.whole || self.store.is_given());
         let backups = match pools {
             Some(_) => {
                 "none are taken, because only node pools are upgraded, not the control \
@@ -181,9 +182,15 @@ impl Run {
             None if backs_up => "before each step of a hosted cluster",
             None => "NONE; add --store",
         };
+        // A store that does not exist yet has nothing to protect, and a plan must not create it.
+        if backs_up && let Ok(store) = self.store.open() {
+            for name in &names {
+                store.check_writable(name).await?;
+            }
+        }
         let text = format!("{}\n\nbackups: {backups}", with_hints(&plan, &plan.next_actions()));
         if !self.consent.ask(&management, text, &plan, output).await? {
-            return Ok(Exit::refused_unless(!plan.needs_attention()));
+            return Ok(Finding::Problem.when(plan.needs_attention()));
         }
         if self.whole {
             upgrader = upgrader.with_backups(Backups::Whole(self.store.create()?));
@@ -203,9 +210,9 @@ impl Run {
         let recording = record(&management.client, &plan, pools.as_ref(), reports);
         let (ended, ()) = tokio::join!(upgrader.run(&plan, show), recording);
         match ended {
-            Ok(end) => output.show(&end).map(|()| Exit::Done),
+            Ok(end) => output.show(&end).map(|()| Findings::NONE),
             Err(error) if error.needs_attention() => {
-                Err(Exit::Refused.because(with_hints(&error, &NextAction::of_error(&error))))
+                Err(Finding::Problem.because(with_hints(&error, &NextAction::of_error(&error))))
             }
             Err(error) => Err(error.into()),
         }
@@ -258,7 +265,7 @@ async fn upgrade_of(
 }
 
 /// A verdict only counts if all objects could be read.
-fn if_readable(clusters: &[Cluster<'_>], verdict: Exit) -> Exit {
+fn unreadable(clusters: &[Cluster<'_>]) -> Findings {
     let is_readable = |it: &Cluster<'_>| it.hosted_cluster.is_ok() && it.unreadable.is_empty();
-    if clusters.iter().all(is_readable) { verdict } else { Exit::Failed }
+    Finding::Unchecked.when(!clusters.iter().all(is_readable))
 }

@@ -115,7 +115,13 @@ impl Ctl {
         }
         // Snapshots and pages show the commands without the temporary path.
         let flag = format!(" --kubeconfig {}", self.kubeconfig.display());
-        Printed { out: printed.out.replace(&flag, ""), err: printed.err.replace(&flag, "") }
+        let mut flags = vec![flag.clone()];
+        if !line.contains("--context") {
+            // They also show none of the current contexts, which the commands have been given.
+            flags.splice(..0, ["kube-env", "old"].map(|name| format!("{flag} --context {name}")));
+        }
+        let without = |text: String| flags.iter().fold(text, |text, flag| text.replace(flag, ""));
+        Printed { out: without(printed.out), err: without(printed.err) }
     }
 
     /// Prepares a program in the directory and with the variables of this user.

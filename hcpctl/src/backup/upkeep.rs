@@ -13,8 +13,9 @@ use serde_json::json;
 use super::each_stored;
 use crate::cluster::Kube;
 use crate::consent::Consent;
+use crate::doubt;
 use crate::events::Events;
-use crate::exit::{Exit, causes};
+use crate::exit::{Finding, Findings, causes};
 use crate::output::{Output, lines, note};
 use crate::progress::during;
 use crate::selection::{Answer, Selection};
@@ -48,7 +49,7 @@ pub(crate) struct Delete {
 }
 
 impl Verify {
-    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         if let Some((_, backup)) = self
             .store
             .open_file(self.clusters.name().unwrap_or_default(), self.backup.as_deref(), None)
@@ -56,7 +57,7 @@ impl Verify {
         {
             // Opening a file checks all of it.
             let json = json!({ "good": [{ "backup": backup }], "failed": [] });
-            return output.either(&backup, &json).map(|()| Exit::Done);
+            return output.either(&backup, &json).map(|()| Findings::NONE);
         }
         let store = self.store.read()?;
         let verify = async |cluster: &str| during("reading", self.verify(&store, cluster)).await;
@@ -67,13 +68,17 @@ impl Verify {
         let verification = match &self.backup {
             None => Box::pin(store.verify_all(cluster)).await?,
             Some(id) => {
-                let backup = find(store, cluster, Some(id)).await.map_err(as_finding)?;
+                let backup = find(store, cluster, id).await.map_err(as_finding)?;
                 store.verify_each(&[backup]).await
             }
         };
         let is_unread = verification.failed.iter().any(|(_, error)| !is_damage(error));
-        let exit =
-            if is_unread { Exit::Failed } else { Exit::refused_unless(verification.is_whole()) };
+        let mut findings =
+            Finding::Unchecked.when(is_unread).and(Finding::Problem.when(!verification.is_whole()));
+        // A named backup depends on no other entry of the store.
+        if self.backup.is_none() {
+            findings = findings.and(doubt::check(store, cluster).await);
+        }
         let Verification { good, failed, flawed, orphan_snapshots, recorded, segments, .. } =
             &verification;
         let mut failed: Vec<_> =
@@ -101,7 +106,7 @@ impl Verify {
                 "spans": spans,
                 "unproved_seams": seams,
             }),
-            exit,
+            findings,
         )
     }
 }
@@ -116,7 +121,7 @@ const fn is_damage(error: &BackupError) -> bool {
 /// Damage is the result of a check, and no failure to check.
 fn as_finding(error: Error) -> Error {
     if error.downcast_ref().is_some_and(is_damage) {
-        Exit::Refused.because(error.to_string())
+        Finding::Problem.because(error.to_string())
     } else {
         error
     }
@@ -133,7 +138,7 @@ async fn has_unfinished_run(kube: &Kube, cluster: &str) -> Result<bool> {
 }
 
 impl Delete {
-    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         let (store, cluster) = (self.store.read()?, kube.stored_name(&self.cluster)?);
         let files = store.files_of(&cluster, &self.backup).await?;
         ensure!(
@@ -177,7 +182,7 @@ impl Delete {
             output.either(format!("{} is deleted", Printable::new(&self.backup)), &json)?;
             self.record(kube, &cluster).await;
         }
-        Ok(Exit::Done)
+        Ok(Findings::NONE)
     }
 
     /// A deletion needs no management cluster, and a name in the store need not be a cluster's.

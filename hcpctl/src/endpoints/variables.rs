@@ -10,7 +10,7 @@ use hcp::etcd::recovery::Depth;
 use hcp::etcd::{Client, ClientOptions, Secret, Tls};
 
 use super::Credentials;
-use crate::exit::Exit;
+use crate::exit::Finding;
 use crate::output::note;
 use crate::store::variable;
 
@@ -81,7 +81,7 @@ impl Credentials {
             [None, None, None] => Ok(None),
             [Some(ca), None, None] => Ok(Some(Tls::from_ca_file(ca)?)),
             [Some(ca), Some(cert), Some(key)] => Ok(Some(Tls::from_files(ca, cert, key)?)),
-            _ => Err(Exit::Usage
+            _ => Err(Finding::Usage
                 .because("ETCDCTL_CERT, ETCDCTL_KEY and ETCDCTL_CACERT must be set together")),
         }
     }
@@ -118,7 +118,7 @@ fn user_of_variables() -> Result<Option<(String, Secret)>> {
         (Some(password), _) => Ok(Some((user, password.into()))),
         (None, Some((name, password))) => Ok(Some((name.to_owned(), password.into()))),
         (None, None) => {
-            Err(Exit::Usage.because("ETCDCTL_USER needs a password; set ETCDCTL_PASSWORD"))
+            Err(Finding::Usage.because("ETCDCTL_USER needs a password; set ETCDCTL_PASSWORD"))
         }
     }
 }

@@ -8,7 +8,7 @@ use serde_json::json;
 
 use crate::cluster::Kube;
 use crate::consent::Consent;
-use crate::exit::Exit;
+use crate::exit::{Finding, Findings};
 use crate::output::{Output, note};
 
 use super::SNAPSHOTS;
@@ -23,7 +23,7 @@ pub(crate) struct Accept {
 }
 
 impl Accept {
-    pub(super) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(super) async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         let (management, etcd, subject) = self.target.find(kube).await?;
         let mut executor = etcd.executor(SNAPSHOTS)?;
         let turn = Box::pin(executor.look(Depth::Everyone)).await;
@@ -35,16 +35,16 @@ impl Accept {
         if diagnosis.cluster == ClusterState::Healthy {
             let text = format!("{diagnosis}\nThere is nothing to accept.");
             output.either(text, &json!({ "diagnosis": diagnosis, "accepted": null }))?;
-            return Ok(Exit::Done);
+            return Ok(Findings::NONE);
         }
         if diagnosis.is_unverified() {
             let problem = "the health of etcd could not be fully verified, so it is unknown whether there is \
                 anything to accept; fix the cause that is shown below, and run this command again";
-            return Err(Exit::Failed.because(format!("{problem}\n{diagnosis}")));
+            return Err(Finding::Unchecked.because(format!("{problem}\n{diagnosis}")));
         }
         let Some(id) = diagnosis.cluster_id.filter(|_| diagnosis.is_quorum_proved()) else {
             let problem = "only a cluster with a quorum can be accepted; start its members first";
-            return Err(Exit::Refused.because(format!("{problem}\n{diagnosis}")));
+            return Err(Finding::Refusal.because(format!("{problem}\n{diagnosis}")));
         };
         let kept = members(&diagnosis, true);
         let given_up = members(&diagnosis, false);
@@ -59,7 +59,7 @@ impl Accept {
         );
         let json = json!({ "diagnosis": diagnosis, "kept": kept, "given_up": given_up });
         if !self.consent.ask(&management, plan, &json, output).await? {
-            return Ok(Exit::Done);
+            return Ok(Findings::NONE);
         }
         // A person may have thought for a long time.
         let now = Box::pin(executor.look(Depth::Status)).await.diagnosis;
@@ -82,7 +82,7 @@ impl Accept {
                     list(&answering)
                 )
             };
-            return Err(Exit::Refused.because(format!(
+            return Err(Finding::Refusal.because(format!(
                 "nothing was accepted, because {change} has changed since the plan was shown; run \
                  this command again to see a new plan{hint}"
             )));
@@ -97,7 +97,7 @@ impl Accept {
         output
             .either(format!("cluster {accepted} is accepted"), &json!({ "accepted": accepted }))?;
         note(format!("next: {}", subject.command("repair")));
-        Ok(Exit::Done)
+        Ok(Findings::NONE)
     }
 }
 

@@ -12,7 +12,7 @@ use crate::cluster::Kube;
 use crate::consent::Consent;
 use crate::endpoints::{Endpoints, has_variables};
 use crate::events::Events;
-use crate::exit::Exit;
+use crate::exit::{Finding, Findings};
 use crate::output::Output;
 
 use super::next::Subject;
@@ -32,7 +32,7 @@ pub(crate) struct Maintain {
 }
 
 impl Maintain {
-    pub(super) async fn run(mut self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(super) async fn run(mut self, kube: &Kube, output: Output) -> Result<Findings> {
         self.endpoints = self.endpoints.or_variables(self.target.is_given());
         let place = &self.target.place;
         place.check_unused()?;
@@ -54,16 +54,16 @@ impl Maintain {
         subject: &Subject,
         events: &Events,
         output: Output,
-    ) -> Result<Exit> {
+    ) -> Result<Findings> {
         let mut executor = executor.with_deadline(PATIENCE);
         let turn = Box::pin(executor.plan_maintenance()).await;
         let (text, json) = describe(&turn, subject);
         if turn.plan.is_refusal() || turn.plan.action == Action::Nothing || turn.problem.is_some() {
             output.either(text, &json)?;
             if turn.diagnosis.cluster == ClusterState::Unknown && !turn.plan.is_refusal() {
-                return Ok(Exit::Failed);
+                return Ok(Finding::Unchecked.into());
             }
-            return Ok(Exit::refused_unless(!turn.plan.is_refusal() && turn.problem.is_none()));
+            return Ok(Finding::Refusal.when(turn.plan.is_refusal() || turn.problem.is_some()));
         }
         let steps = if turn.diagnosis.alarms.is_empty() {
             "Members with much unused space in their database file are defragmented, one after \
@@ -77,7 +77,7 @@ impl Maintain {
              answer while it is defragmented."
         );
         if !self.consent.ask(management, plan, &json, output).await? {
-            return Ok(Exit::Done);
+            return Ok(Findings::NONE);
         }
         events.write(Reason::EtcdMaintenanceStarted, format!("plan: {}", turn.plan.action)).await;
         let report = reporter(format!("freeing space in the etcd of {subject}"));

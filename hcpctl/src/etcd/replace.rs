@@ -11,7 +11,7 @@ use tokio_util::sync::CancellationToken;
 use super::next::Subject;
 use super::{HOSTS_HEADING, conclude, reporter};
 use crate::consent::Consent;
-use crate::exit::Exit;
+use crate::exit::{Finding, Findings};
 use crate::hints::with_flags;
 use crate::output::{Output, note};
 
@@ -43,9 +43,9 @@ impl OnHost {
         directory: &Path,
         consent: &Consent,
         output: Output,
-    ) -> Result<Exit> {
+    ) -> Result<Findings> {
         let Some((name, data_dir)) = self.member.zip(self.data_dir) else {
-            return Err(Exit::Usage.because(
+            return Err(Finding::Usage.because(
                 "with --endpoints, run this command on the host of the failed member, and add --member NAME --data-dir DIRECTORY",
             ));
         };
@@ -65,7 +65,7 @@ impl OnHost {
             HostReplacement::plan(client, member, directory).await?
         };
         if !consent.agree(plan.to_string(), &plan, output).await? {
-            return Ok(Exit::Done);
+            return Ok(Findings::NONE);
         }
         let mut report = reporter("replacing the member".to_owned());
         let mut is_voter = false;
@@ -92,11 +92,11 @@ impl OnHost {
             ],
             _ => Vec::new(),
         };
-        let exit = conclude(Ok(outcome), &Subject::Endpoints, output)?;
+        let findings = conclude(Ok(outcome), &Subject::Endpoints, output)?;
         for hint in hints {
             note(format!("  hint: {hint}"));
         }
-        Ok(exit)
+        Ok(findings)
     }
 }
 

@@ -11,7 +11,7 @@ use serde_json::json;
 
 use crate::cluster::{Id, Kube};
 use crate::endpoints::{Endpoints, has_variables};
-use crate::exit::Exit;
+use crate::exit::{Finding, Findings};
 use crate::output::Output;
 use crate::selection::{Answer, Selection};
 
@@ -35,7 +35,7 @@ pub(crate) struct Status {
 }
 
 impl Status {
-    pub(super) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(super) async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         let Self { clusters, endpoints, place } = self;
         if let Some((_, etcd, subject)) = place.stateful_set(kube).await? {
             return supervised(&etcd, &subject).await?.show(output);
@@ -82,7 +82,7 @@ async fn supervised(etcd: &HostedEtcd, subject: &Subject) -> Result<Answer> {
             }
         }
     }
-    Answer::new(text, &json, exit(&turn.diagnosis))
+    Answer::new(text, &json, findings(&turn.diagnosis))
 }
 
 fn ways_out(restore: &UnfinishedRestore, subject: &Subject) -> String {
@@ -120,7 +120,7 @@ async fn unsupervised(client: &Client, subject: &Subject) -> Result<Answer> {
         format!("{diagnosis}{advice}{}{}", subject.next(&reasons), on_hosts(client, &diagnosis)),
         &json!({ "diagnosis": diagnosis, "reasons": reasons, "failed_endpoints": failed }),
         // A removed member is only known as an endpoint that does not answer.
-        exit(&diagnosis).max(Exit::refused_unless(failed.is_empty())),
+        findings(&diagnosis).and(Finding::Problem.when(!failed.is_empty())),
     )
 }
 
@@ -151,13 +151,13 @@ fn on_hosts(client: &Client, diagnosis: &Diagnosis) -> String {
     lines.concat()
 }
 
-fn exit(diagnosis: &Diagnosis) -> Exit {
+fn findings(diagnosis: &Diagnosis) -> Findings {
     let is_critical =
         diagnosis.warnings.iter().any(|warning| warning.urgency() == Urgency::Critical);
     match diagnosis.verdict() {
-        Verdict::Healthy => Exit::refused_unless(!is_critical),
-        Verdict::Unknown => Exit::Failed,
-        _ => Exit::Refused,
+        Verdict::Healthy => Finding::Problem.when(is_critical),
+        Verdict::Unknown => Finding::Unchecked.into(),
+        _ => Finding::Problem.into(),
     }
 }
 
@@ -175,11 +175,11 @@ mod tests {
         for (diagnosis, _, reason) in verdicts::rows().into_iter().filter(|row| row.1.is_null()) {
             let diagnosis: Diagnosis = serde_json::from_value(diagnosis).unwrap();
             let expected = match reason {
-                "" => Exit::Done,
-                "etcd-unknown" => Exit::Failed,
-                _ => Exit::Refused,
+                "" => 0,
+                "etcd-unknown" => 3,
+                _ => 1,
             };
-            assert!(exit(&diagnosis) == expected, "{diagnosis}");
+            assert_eq!(findings(&diagnosis).exit_status(), expected, "{diagnosis}");
         }
     }
 }

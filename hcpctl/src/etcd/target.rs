@@ -6,7 +6,7 @@ use hcp::etcd::kube::{Certificates, HostedEtcd, KubeError, SecretKeys, StatefulS
 
 use crate::cluster::{Connection, Id, Kube, Route};
 use crate::endpoints::Credentials;
-use crate::exit::Exit;
+use crate::exit::Finding;
 
 use super::next::Subject;
 use crate::invocation::ETCD_HEADING as HEADING;
@@ -115,7 +115,7 @@ impl Place {
         let management = kube.connect().await?;
         let etcd = HostedEtcd::of_stateful_set(&management.client, &config).await;
         if let Err(error @ KubeError::NeedsCertificates { .. }) = &etcd {
-            return Err(Exit::Usage.because(format!(
+            return Err(Finding::Usage.because(format!(
                 "{error}\n  hint: add --tls-secret, or --cacert with --cert and --key\n  \
                  hint: if etcd does use plain HTTP, set in a start script or a configuration file, \
                  use --endpoints instead of --statefulset"
@@ -134,7 +134,7 @@ impl Place {
     /// Refuses the flags of a `StatefulSet` if there is none.
     pub(super) fn check_unused(&self) -> Result<()> {
         if self.statefulset.is_none() && (self.container.is_some() || self.tls_secret.is_some()) {
-            return Err(Exit::Usage.because("--container and --tls-secret need --statefulset"));
+            return Err(Finding::Usage.because("--container and --tls-secret need --statefulset"));
         }
         Ok(())
     }

@@ -8,7 +8,7 @@ use hcp_metrics::files::RuleFiles;
 use super::needs::{Answer, Needs};
 use super::rules::{self, Rules, SumFlag, with_sums};
 use crate::cluster::Kube;
-use crate::exit::{Exit, Strictness};
+use crate::exit::{Finding, Findings, Strictness};
 use crate::output::{Output, lines, note};
 
 #[derive(clap::Args)]
@@ -34,7 +34,7 @@ pub(crate) struct Breaks {
 }
 
 impl Breaks {
-    pub(super) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(super) async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         let files = with_sums(self.rules.read(RuleFiles::find_jobs)?, self.sum.sums()?);
         let base = self.base()?;
         let (usage, scrapes, live) = self.needs.read(kube, &[]).await?;
@@ -46,11 +46,8 @@ impl Breaks {
         let text = text + &lines(&live.unfetched);
         output.either(text, &Answer { result: &breaks, live: &live })?;
         live.metrics_set.iter().for_each(note);
-        if live.unfetched.is_empty() {
-            Ok(self.strictness.judge(breaks.worst()))
-        } else {
-            Ok(Exit::Refused)
-        }
+        let unfetched = Finding::Unfinished.when(!live.unfetched.is_empty());
+        Ok(self.strictness.findings(breaks.worst()).and(unfetched))
     }
 
     fn base(&self) -> Result<Option<RuleFiles>> {

@@ -8,7 +8,7 @@ use hcp_metrics::usage::{Usage, UsageError, UserKind};
 
 use super::needs::{Answer, Needs};
 use crate::cluster::Kube;
-use crate::exit::Exit;
+use crate::exit::{Finding, Findings};
 use crate::output::{Output, note};
 
 #[derive(clap::Args)]
@@ -30,7 +30,7 @@ enum Place {
 }
 
 impl Derive {
-    pub(super) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(super) async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         let (usage, scrapes, live) = self.needs.read(kube, &self.job).await?;
         let set = usage.smallest_set(&scrapes).map_err(|error| match error {
             UsageError::NotUnderstood(_) => {
@@ -68,7 +68,7 @@ impl Derive {
                 ActiveSet::operator_step(namespace)
             )),
         }
-        Ok(Exit::refused_unless(live.unfetched.is_empty()))
+        Ok(Finding::Unfinished.when(!live.unfetched.is_empty()))
     }
 }
 

@@ -9,7 +9,7 @@ use hcp_metrics::files::{LargestFamilies, Payload};
 use serde::Serialize;
 
 use super::rules::{Labels, OneList, SumFlag};
-use crate::exit::Exit;
+use crate::exit::Findings;
 use crate::output::{Output, note};
 
 #[derive(clap::Args)]
@@ -34,7 +34,7 @@ struct FilterAnswer<'a> {
 }
 
 impl Filter {
-    pub(super) fn run(self, output: Output) -> Result<Exit> {
+    pub(super) fn run(self, output: Output) -> Result<Findings> {
         let list = self.rules.read(self.sum.sums()?)?;
         let payload = Payload::open(self.payload)?;
         let options = FilterOptions::default().with_compat(self.labels.compat());
@@ -53,6 +53,6 @@ impl Filter {
             output.either(text, &FilterAnswer { counts: &counts, largest_families: &largest })?;
         }
         list.exceeded_limits(&counts).iter().for_each(note);
-        Ok(Exit::Done)
+        Ok(Findings::NONE)
     }
 }

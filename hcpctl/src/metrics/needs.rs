@@ -15,7 +15,7 @@ use serde::Serialize;
 
 use super::rules::{Labels, TargetLabels};
 use crate::cluster::{Kube, Route};
-use crate::exit::Exit;
+use crate::exit::Finding;
 use crate::output::lines;
 use crate::prometheus::PrometheusLogin;
 
@@ -91,7 +91,7 @@ impl Needs {
         let mut labelled = self.target.in_order().filter_map(|label| label.list.as_ref());
         if let Some(list) = labelled.find(|list| !has_payload(list)) {
             let message = format!("--target-label names {list}; give its --payload, too");
-            return Err(Exit::Usage.because(message));
+            return Err(Finding::Usage.because(message));
         }
         let usage = self.usage().await?;
         let (mut scrapes, live) = match &self.cluster {

@@ -20,7 +20,7 @@ use self::limits::LimitFlags;
 use self::reload::RuleReloader;
 use self::target::TargetFlags;
 use super::rules::{Labels, OneList, SumFlag};
-use crate::exit::Exit;
+use crate::exit::{Finding, Findings};
 use crate::output::{Output, note};
 use crate::service::{self, Service};
 
@@ -57,7 +57,7 @@ struct FilterFlags {
 }
 
 impl Proxy {
-    pub(super) async fn run(self, output: Output) -> Result<Exit> {
+    pub(super) async fn run(self, output: Output) -> Result<Findings> {
         output.only_text()?;
         let service = Service::new()?;
         let mut registry = service::registry();
@@ -86,7 +86,7 @@ impl Proxy {
         let serving = serve(listener, proxy.clone(), None, service.stop());
         let work = async {
             tokio::select! {
-                () = serving => Ok(Exit::Done),
+                () = serving => Ok(Findings::NONE),
                 never = rules.follow(&proxy) => match never {},
             }
         };
@@ -98,7 +98,7 @@ impl FilterFlags {
     fn list(&self) -> Result<RuleList> {
         let list = self.rules.read(None)?;
         if let Some(name) = list.ambiguous_label()? {
-            return Err(Exit::Usage.because(format!(
+            return Err(Finding::Usage.because(format!(
                 "the targets of the job differ in the label {name}, which the rules use; give the value for this target with --target-label {name}=VALUE"
             )));
         }

@@ -9,7 +9,7 @@ use hcp_metrics::exposition::Sums;
 use hcp_metrics::files::{FileError, RuleFiles, RuleList};
 
 use crate::check::note_passed_over;
-use crate::exit::Exit;
+use crate::exit::Finding;
 use crate::output::note;
 
 #[derive(clap::Args)]
@@ -131,7 +131,7 @@ pub(super) fn sums(families: &[String]) -> Result<Option<Sums>> {
         return Ok(None);
     }
     let sums = Sums::of(&families.join("|"));
-    Ok(Some(sums.map_err(|error| Exit::Usage.because(error.to_string()))?))
+    Ok(Some(sums.map_err(|error| Finding::Usage.because(error.to_string()))?))
 }
 
 pub(super) fn with_sums(mut files: RuleFiles, sums: Option<Sums>) -> RuleFiles {

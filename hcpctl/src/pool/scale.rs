@@ -7,10 +7,10 @@ use hcp::events::Reason;
 use hcp::scaling::{Caution, DrainTimeout, Goal, ScalePlan, ScaleReport, Standing};
 use serde_json::{Value, json};
 
-use crate::cluster::{Connection, Kube};
+use crate::cluster::{Connection, Id, Kube};
 use crate::consent::Consent;
 use crate::events::Events;
-use crate::exit::Exit;
+use crate::exit::{Finding, Findings};
 use crate::output::{Output, note};
 use crate::progress::{Bar, fitted};
 use crate::time::duration;
@@ -46,7 +46,7 @@ enum Size {
 }
 
 impl Scale {
-    pub(super) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(super) async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         let goal = self.goal()?;
         let id = kube.id(self.cluster.as_ref().or(self.pool.as_ref()).map_or("", |name| name))?;
         let management = kube.connect().await?;
@@ -55,14 +55,25 @@ impl Scale {
         } else {
             ScalePlan::of_pool(&management.client, &id.namespace, &id.name, &goal).await
         };
-        let mut plan = plan.with_context(|| format!("cannot scale {id} on {management}"))?;
+        let plan = plan.with_context(|| format!("cannot scale {id} on {management}"))?;
+        let stays_empty = Finding::Unfinished.when(plan.brings_no_nodes_back());
+        Ok(self.apply(plan, &id, &management, output).await?.and(stays_empty))
+    }
+
+    async fn apply(
+        &self,
+        mut plan: ScalePlan,
+        id: &Id,
+        management: &Connection,
+        output: Output,
+    ) -> Result<Findings> {
         let limit = self.wait.or_else(|| self.cluster.as_ref().map(|_| CLUSTER_TIMEOUT));
         let has_changes = plan.pools.iter().any(|pool| pool.patch.is_some());
         if !has_changes && limit.is_none() {
-            return output.either(&plan, &self.json(&plan)).map(|()| Exit::Done);
+            return output.either(&plan, &self.json(&plan)).map(|()| Findings::NONE);
         }
-        if !self.consent.ask(&management, self.text(&plan), &self.json(&plan), output).await? {
-            return Ok(Exit::Done);
+        if !self.consent.ask(management, self.text(&plan), &self.json(&plan), output).await? {
+            return Ok(Findings::NONE);
         }
         let cluster = format!("{}/{}", id.namespace, plan.pools[0].cluster);
         let events = Events::of_cluster(&management.client, &cluster);
@@ -77,9 +88,9 @@ impl Scale {
                 "NodePool {id} has its new size in its spec; hcpctl does not wait \
                 for the nodes to be added or removed"
             );
-            return output.either(text, &self.json(&plan)).map(|()| Exit::Done);
+            return output.either(text, &self.json(&plan)).map(|()| Findings::NONE);
         };
-        wait(&plan, &management, limit, &events, output).await
+        wait(&plan, management, limit, &events, output).await
     }
 
     fn goal(&self) -> Result<Goal> {
@@ -87,7 +98,7 @@ impl Scale {
             (Size::Zero, drain_timeout) => Ok(Goal::Zero { drain_timeout }),
             (Size::Previous, None) => Ok(Goal::Previous),
             (Size::Previous, Some(_)) => {
-                Err(Exit::Usage.because("--drain-timeout needs --to zero"))
+                Err(Finding::Usage.because("--drain-timeout needs --to zero"))
             }
         }
     }
@@ -122,7 +133,7 @@ async fn wait(
     limit: Duration,
     events: &Events,
     output: Output,
-) -> Result<Exit> {
+) -> Result<Findings> {
     let mut bar = Bar::new("waiting for the machines");
     let show = move |report: &ScaleReport| bar.note(fitted(report.to_string()));
     let report = plan.wait(&management.client, limit, show).await;
@@ -130,7 +141,7 @@ async fn wait(
     if report.is_reached() {
         let message = report.to_string().trim_end().replace('\n', "; ");
         events.write(Reason::ScalingFinished, message).await;
-        return Ok(Exit::Done);
+        return Ok(Findings::NONE);
     }
     events.stopped("the wait for the node pools").await;
     let is_pending = report
@@ -153,7 +164,7 @@ async fn wait(
     let mut standings = report.pools.iter().map(|pool| &pool.standing);
     let is_unchecked =
         standings.any(|own| matches!(own, Standing::Unread { .. } | Standing::NoMachines));
-    Ok(if is_unchecked { Exit::Failed } else { Exit::Refused })
+    Ok(if is_unchecked { Finding::Unchecked } else { Finding::Unfinished }.into())
 }
 
 /// A duration in the syntax of Go keeps its spelling in the `NodePool`. Go has no days or weeks.

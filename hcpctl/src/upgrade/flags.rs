@@ -11,7 +11,7 @@ use hcp::gates::Alerts;
 use hcp::upgrade::{GraphSource, Upgrade, Wave, Waves};
 
 use crate::cluster::{Connection, Kube};
-use crate::exit::Exit;
+use crate::exit::Finding;
 use crate::prometheus::PrometheusLogin;
 use crate::selection::{labelled, labels};
 use crate::time::duration;
@@ -181,7 +181,7 @@ impl Goal {
                 GraphSource::Files(files.iter().map(|file| file.as_str().into()).collect()),
             )),
             [url] => Ok(Some(service(url))),
-            _ => Err(Exit::Usage.because("--graph takes either one URL, or one or more files")),
+            _ => Err(Finding::Usage.because("--graph takes either one URL, or one or more files")),
         }
     }
 }

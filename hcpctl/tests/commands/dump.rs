@@ -102,7 +102,7 @@ pub(super) async fn of_both_clusters(site: &Site<'_>) {
 
     // The published address answers, so the name of the Service is never looked up.
     let line = "dump dumps/prod --hosted --access direct --directory small --size-limit 20000";
-    let small = crate::json(&mut site.command(line), 0);
+    let small = crate::json(&mut site.command(line), 1);
     assert!(small["bytes"].as_u64().unwrap() <= 20_000 && small["next_actions"] == json!([]));
     assert!(small["gaps"].to_string().contains("its limit of 20000 bytes"));
 

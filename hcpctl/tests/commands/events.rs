@@ -58,7 +58,7 @@ pub(super) async fn of_backups_and_unknown_names(site: &Site<'_>) {
     let store = site.env.dir().join("store");
     fs::create_dir(&store).unwrap();
     let backup = |line: &str, code| site.run(&format!("backup {line} --store store"), code);
-    assert!(backup("list backups/prod", 0).contains("the store has no backup of backups/prod"));
+    assert!(backup("list backups/prod", 1).contains("the store has no backup of backups/prod"));
     assert!(backup("list backups/typo", 3).contains("has no such HostedCluster"));
     assert!(backup("list backups/prod --kubeconfig missing", 3).contains("cannot check whether"));
     assert_eq!(ends(&mut site.command("backup list backups/typo --store store -o json"), 3).0, "");

@@ -163,7 +163,10 @@ async fn derive_and_serve(env: &KubeEnv, program: &PrometheusProgram) {
     assert!(notes.contains("etcd: keeps ") && notes.contains("kubeAPIServer: keeps "));
     assert!(notes.contains("the operator has METRICS_SET=All\n"));
     let step = "set env -n hypershift deployment/operator METRICS_SET=SRE";
-    assert!(notes.ends_with(&format!("oc --kubeconfig {} {step}\n", env.kubeconfig().display())));
+    assert!(notes.ends_with(&format!(
+        "oc --kubeconfig {} --context kube-env {step}\n",
+        env.kubeconfig().display()
+    )));
     fs::write(env.dir().join("set.yaml"), set).unwrap();
 
     proxy.until_status("nothing is served without rules").await;

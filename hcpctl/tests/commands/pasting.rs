@@ -51,8 +51,18 @@ async fn a_pasted_command_leaves_the_current_context_alone() {
     for command in ["status clusters/prod", "unpause clusters/prod --owner sre"] {
         assert!(shown.contains(&format!("hcpctl {command} --context prod")), "{shown}");
     }
+    let mut foreign = TcpStream::connect(page.as_ref().unwrap()).unwrap();
+    write!(foreign, "GET /status.json HTTP/1.0\r\nHost: other.example\r\n\r\n").unwrap();
+    let refusal = read_to_string(foreign).unwrap();
+    assert!(refusal.contains(" 421 ") && !refusal.contains("clusters/prod"), "{refusal}");
     drop(log);
     drop(serve);
+
+    // Without --context, a command names the context that was current when it was printed.
+    let mut current = hcpctl("etcd status --statefulset db/kv");
+    assert!(printed(current.env("KUBECONFIG", &both), 3, "kubectl").contains("--context staging"));
+    let mut current = hcpctl("status clusters/prod --no-etcd --kubeconfig");
+    assert!(printed(current.arg(&both), 1, "hcpctl unpause").contains("--context staging"));
 
     // The second terminal has another `KUBECONFIG`.
     let mut status = hcpctl("status clusters/prod --no-etcd");

@@ -135,4 +135,10 @@ pub(super) async fn to_zero_and_back(site: &Site<'_>) {
     // For one pool, the JSON is its patch, and nothing waits.
     let patch = crate::json(&mut site.command("pool scale nights/workers --to zero --yes"), 0);
     assert_eq!(patch["spec"], json!({ "replicas": 0, "autoScaling": null }));
+
+    // Without its record, the pool stays empty.
+    let forget = json!({ "metadata": { "annotations": { "hcp-nodepool/before-zero": null } } });
+    pools.patch("workers", &PatchParams::default(), &Patch::Merge(forget)).await.unwrap();
+    let empty = site.run("pool scale nights/workers --to previous --yes", 1);
+    assert!(empty.contains("no earlier size is recorded"), "{empty}");
 }

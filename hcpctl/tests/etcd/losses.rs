@@ -21,15 +21,16 @@ async fn no_default_chooses_a_backup_from_after_a_loss() {
     hosts.stop_all();
     hosts.wipe(0);
     let mut etcd = hosts.start_all(1).await;
-    assert!(hosts.run("backup take main ETCD", 0).contains(LOST));
+    assert!(hosts.run("backup take main ETCD", 1).contains(LOST));
     // Neither a higher revision nor the retention ends the loss.
     put(&mut etcd, 100..160).await;
-    let taken = ends(&mut hosts.command("backup take main ETCD"), 0).0;
+    let taken = ends(&mut hosts.command("backup take main ETCD"), 1).0;
     let rules = "--keep-last 1 --keep-hourly 0 --keep-daily 0 --keep-weekly 0 --keep-monthly 0";
     assert!(hosts.run(&format!("backup prune main {rules} --dry-run"), 0).contains("1 of the 4"));
     assert!(hosts.run(&format!("backup prune main {rules} --yes"), 0).contains("deleted: 1"));
     for line in ["list main", "verify main"] {
-        assert!(hosts.run(&format!("backup {line}"), 0).contains(LOST), "{line}");
+        let found = hosts.run(&format!("backup {line}"), 1);
+        assert!(found.contains(LOST) && found.contains("`hcpctl backup accept main`"), "{found}");
     }
     for line in [
         "backup drill main",
@@ -52,14 +53,35 @@ async fn no_default_chooses_a_backup_from_after_a_loss() {
 
     hosts.run("backup accept main --yes", 0);
     assert!(hosts.run("backup drill main", 0).contains("etcd has 60 keys"));
-    assert!(!hosts.run("backup take main ETCD", 0).contains(LOST));
+    for line in ["take main ETCD", "list main", "verify main"] {
+        assert!(!hosts.run(&format!("backup {line}"), 0).contains(LOST), "{line}");
+    }
 
     // This time, the emptied etcd has passed its old revision before the next backup.
     hosts.stop_all();
     hosts.wipe(0);
     put(&mut hosts.start_all(1).await, 200..300).await;
-    assert!(hosts.run("backup take main ETCD", 0).contains(LOST));
+    assert!(hosts.run("backup take main ETCD", 1).contains(LOST));
     hosts.run("backup drill main", 1);
+    assert!(hosts.run("backup import main named.db", 1).contains(LOST));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_backup_of_the_old_side_of_a_hidden_split_is_stored_but_no_success() {
+    let mut hosts = Hosts::new();
+    put(&mut hosts.start_all(3).await, 0..20).await;
+    hosts.run("backup take main ETCD", 0);
+    // The other two members look for m0 at its old address, and do not see the new cluster.
+    hosts.stop(0);
+    fs::rename(hosts.path("m0"), hosts.path("kept")).unwrap();
+    hosts.move_away(0);
+    fs::rename(hosts.path("kept"), hosts.path("m0")).unwrap();
+    hosts.start(0, 3, "--force-new-cluster");
+    put(&mut hosts.client(0).await, 100..110).await;
+    hosts.run("backup take main ETCD", 0);
+    put(&mut hosts.client(1).await, 200..205).await;
+    let old_side = format!("backup take main --endpoints {} --cacert ca.crt", hosts.url(1));
+    assert!(hosts.run(&old_side, 1).contains("the new backup is stored"));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -157,6 +157,9 @@ async fn a_stateful_set_with_other_names_is_refused_repaired_and_accepted() {
     kubelet.kill("kv-2").await.unwrap();
     let repaired = run(&format!("repair {TARGET} --yes --replace-after 3s"), 0);
     assert!(repaired.contains("healthy: 3 voters agree, 1 replaced"));
+    let left = std::fs::read_dir(env.dir().join("hcp-snapshots")).unwrap().flatten();
+    let plain = left.filter(|file| file.path().extension().is_some_and(|own| own == "db"));
+    assert_eq!(plain.count(), 0, "the unencrypted snapshot must be deleted");
     assert_ne!(volume_of(&env, "store-kv-2").await.metadata.name, old.metadata.name);
     let volumes: Api<PersistentVolume> = Api::all(env.client());
     let kept = volumes.get(&old.metadata.name.unwrap()).await.unwrap().spec.unwrap();

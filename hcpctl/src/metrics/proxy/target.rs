@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use anyhow::{Context as _, Result};
 use hcp_metrics::proxy::{Target, TargetTls};
 
-use crate::exit::Exit;
+use crate::exit::Finding;
 use crate::output::note;
 
 #[derive(clap::Args)]
@@ -47,7 +47,7 @@ impl TargetFlags {
             };
             target = target.with_tls(tls);
         } else if self.url.starts_with("https:") {
-            return Err(Exit::Usage.because("a target with https needs --target-ca-file"));
+            return Err(Finding::Usage.because("a target with https needs --target-ca-file"));
         }
         if let Some(name) = &self.target_server_name {
             target = target.with_server_name(name)?;

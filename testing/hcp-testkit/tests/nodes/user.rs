@@ -38,7 +38,7 @@ impl User {
         Running(self.command_of("HCPCTL_RELEASED", line).stdin(Stdio::null()).spawn().unwrap())
     }
 
-    /// Repeats a command until it succeeds, and types each `kubectl` command that it prints. Returns all output.
+    /// Repeats a command until it has ended its work, and types each `kubectl` command that it prints. Returns all output.
     pub(crate) fn follow(&self, line: &str) -> String {
         let mut printed = Vec::new();
         for _ in 0..4 {
@@ -55,7 +55,11 @@ impl User {
                 }
                 printed.push(line);
             }
-            if running.0.wait().unwrap().success() {
+            let ended = running.0.wait().unwrap();
+            // A restore that leaves a minority out exits with 1, and must not be repeated.
+            let lacks_member = printed.iter().any(|line| line.contains("for now: that member"));
+            if ended.success() || lacks_member {
+                assert_eq!(ended.code(), Some(lacks_member.into()));
                 return printed.join("\n");
             }
             // A person is slower than the controllers.
