@@ -137,7 +137,9 @@ impl RunInputs {
             Err(stopped) => return Err(self.with_situation(stopped, process).boxed().await),
         };
         match planned {
-            Planned::Ready(mut plan) if stores_fold => {
+            Planned::Ready(mut plan)
+                if stores_fold && plan.backup().is_some_and(|backup| backup.folded.is_some()) =>
+            {
                 let revision = plan.backup().map_or(0, |backup| backup.revision);
                 plan.replan_with(self.clone().with_stored_fold(
                     revision,
@@ -168,12 +170,21 @@ impl RunInputs {
 
     /// Returns `true` if the members cannot get a local fold, which goes through `pods/exec`.
     async fn must_store_fold(&self, connections: &Connections) -> bool {
-        let has_moment = matches!(
-            &self.settings.task,
-            Task::Restore(RestoreChoices { at: Some(_), .. })
-                | Task::Recover(RecoverChoices { at: Some(_), .. })
-        );
-        if !has_moment || self.settings.direction == Direction::Undo {
+        let (Task::Restore(RestoreChoices { backup: None, at, .. })
+        | Task::Recover(RecoverChoices { backup: None, at, .. })) = &self.settings.task
+        else {
+            return false;
+        };
+        if self.settings.direction == Direction::Undo {
+            return false;
+        }
+        // The plan reports an error of this question.
+        if at.is_none()
+            && !matches!(
+                BackupSelector::Default.with_fold(connections).await,
+                Ok(BackupSelector::At(_))
+            )
+        {
             return false;
         }
         let may_exec = step_loop::attempt(connections, "", |views, now| {
@@ -193,7 +204,9 @@ impl RunInputs {
         process: Process,
     ) -> BoxFuture<'static, Result<Planned, Stopped>> {
         Box::pin(async move {
-            let stored = self.store.fold(&self.cluster, Moment::Revision(revision)).boxed().await;
+            // A missing key must not block a restore. A fold of encrypted data is still encrypted.
+            let store = self.store.clone().allowing_unsigned().allowing_unencrypted();
+            let stored = store.fold(&self.cluster, Moment::Revision(revision)).boxed().await;
             let stored = stored.map_err(|error| Fault::from(error).describe(&location))?;
             if let Task::Restore(RestoreChoices { backup, at, .. })
             | Task::Recover(RecoverChoices { backup, at, .. }) = &mut self.settings.task
@@ -230,10 +243,10 @@ impl RunInputs {
                 .await
             }
             Task::Move(choices) => {
-                match MoveCluster::find(connections, Some(choices.clone()))
-                    .await
-                    .map_err(describe)?
-                {
+                let mut choices = choices.clone();
+                // An undo begins no move.
+                choices.without_whole_backup |= self.settings.direction == Direction::Undo;
+                match MoveCluster::find(connections, Some(choices)).await.map_err(describe)? {
                     MovePlan::Ready(plan) => self.ready(*plan).await,
                     MovePlan::Finished => Ok(Planned::Ended(Box::<RunResult>::default())),
                 }

@@ -1,13 +1,17 @@
 //! Asks the history of the store, as each restore of etcd does, and words its answers.
 
+use std::collections::BTreeSet;
+
 use hcp_core::jiff::Timestamp;
 use hcp_etcd::ClusterId;
-use hcp_etcd::backup::{Backup, DataWarning, Moment};
-use hcp_etcd::internal::data_path::{BackupHistory, BackupScope, NoDefault};
+use hcp_etcd::backup::{Backup, BackupError, DataWarning, Flaw, Moment, RestoreRefusal};
+use hcp_etcd::internal::data_path::{BackupHistory, BackupScope, Latest};
 use hcp_etcd::snapshot::raised_revision;
 
 use super::notice::Notice;
-use crate::runbooks::data::decision::{Decision, EngineRequest, SideReader, refuse};
+use crate::runbooks::data::decision::{Decision, EngineRequest, SideReader, if_answered, refuse};
+use crate::runbooks::data::effect::joined;
+use crate::runbooks::data::location::Side;
 use crate::runbooks::data::reason::Refusal;
 
 /// The relation of the chosen data to the rest of the store.
@@ -32,32 +36,87 @@ pub(crate) fn history(reader: SideReader<'_>) -> Decision<BackupHistory<'_>> {
 }
 
 /// Returns the cluster id and the revision of each member that answers.
-pub(crate) fn running_members(reader: SideReader<'_>) -> Decision<Vec<(ClusterId, u64)>> {
+fn running_members(reader: SideReader<'_>) -> Decision<Vec<(ClusterId, u64)>> {
     let running = reader.etcd()?.members.iter().filter_map(|member| member.status.as_ref().ok());
     Ok(running.map(|status| (status.cluster_id, status.revision)).collect())
 }
 
-/// Returns the backup for a caller who names none. `running` has the cluster id and the revision of
-/// each member that answers.
-pub(crate) fn default_backup(
-    reader: SideReader<'_>,
-    scope: BackupScope<'_>,
-    running: &[(ClusterId, u64)],
-) -> Decision<Option<Backup>> {
-    refuse(match history(reader)?.default_backup(scope, running) {
-        Ok(backup) => return Ok(backup.cloned()),
-        Err(NoDefault::NewerFormat(entry)) => {
-            Refusal::NewerManifest { manifest: entry.manifest.clone() }
+/// Returns the backups that count for a restore in place, or for a recovery on the destination.
+pub(crate) fn scope(reader: SideReader<'_>) -> Decision<BackupScope<'_>> {
+    if reader.side == Side::Destination {
+        let whole = reader.backups()?.iter().filter(|backup| backup.has_attachment());
+        let ids: BTreeSet<_> = whole.filter_map(|backup| backup.openshift_id.as_deref()).collect();
+        if ids.len() > 1 {
+            return refuse(Refusal::SeveralClusters { ids: joined(ids) });
         }
-        Err(NoDefault::InDoubt(entry)) => Refusal::NewestInDoubt { entry: entry.to_string() },
-        Err(NoDefault::Branch(cause)) => Refusal::BranchInDoubt { cause: cause.to_string() },
-        Err(NoDefault::LacksData { fuller, newest }) => {
-            Refusal::NewestBackupLacksData { fuller, newest: newest.to_string() }
+        return Ok(BackupScope { openshift_id: ids.first().copied(), needs_attachment: true });
+    }
+    let openshift_id = reader.cluster()?.and_then(|cluster| cluster.openshift_id.as_deref());
+    Ok(BackupScope { openshift_id, needs_attachment: false })
+}
+
+/// Returns `true` if the default data are a fold. A plan names a doubt together with its other obstacles.
+pub(crate) fn default_needs_fold(reader: SideReader<'_>) -> Decision<bool> {
+    let scope = scope(reader)?;
+    let history = if_answered(history(reader))?;
+    Ok(history.is_some_and(|history| matches!(history.latest(scope), Ok(Some(Latest::Fold(_))))))
+}
+
+/// Returns the backup for a caller who names none, if the default has needed no fold.
+pub(crate) fn default_backup(reader: SideReader<'_>) -> Decision<Option<Backup>> {
+    match history(reader)?.latest(scope(reader)?) {
+        // The first change may have been recorded since that check.
+        Ok(Some(Latest::Backup(backup) | Latest::Fold(backup))) => {
+            check_newest(reader, backup).map(|()| Some(backup.clone()))
         }
-        Err(NoDefault::Undone { older, newest }) => {
-            Refusal::NewestBackupUndone { older: older.to_string(), newest: newest.to_string() }
+        Ok(None) => Ok(None),
+        Err(doubt) => refuse(refusal_for(doubt)),
+    }
+}
+
+fn refusal_for(doubt: BackupError) -> Refusal {
+    match doubt {
+        BackupError::NewestInDoubt(entry) => match entry.flaw {
+            Flaw::NewerFormat { .. } => Refusal::NewerManifest { manifest: entry.manifest },
+            _ => Refusal::NewestInDoubt { entry: entry.to_string() },
+        },
+        BackupError::DataLost(loss) => Refusal::NewestBackupLacksData {
+            cause: format!("{loss}; this is expected if an undo has gone back to older data"),
+        },
+        BackupError::MassDeletion(deletion) => {
+            Refusal::NewestBackupLacksData { cause: deletion.to_string() }
         }
-    })
+        BackupError::Refused(cause)
+            if matches!(
+                *cause,
+                RestoreRefusal::TwoBranches { .. }
+                    | RestoreRefusal::RestoreOutlived { .. }
+                    | RestoreRefusal::BranchUnknown { .. }
+            ) =>
+        {
+            Refusal::BranchInDoubt { cause: cause.to_string() }
+        }
+        other => Refusal::NewestDataInDoubt { cause: other.to_string() },
+    }
+}
+
+/// Refuses the newest data of the store if an import has later writes, or if etcd has left their branch.
+fn check_newest(reader: SideReader<'_>, chosen: &Backup) -> Decision {
+    let history = history(reader)?;
+    if let Some(import) = history.later_import(chosen) {
+        let cause = format!("the imported backup {} has later writes: {import}", import.id());
+        return refuse(Refusal::NewestDataInDoubt { cause });
+    }
+    if reader.side == Side::Destination {
+        return Ok(());
+    }
+    match history.continued_instead(chosen, scope(reader)?, &running_members(reader)?) {
+        Some(older) => refuse(Refusal::NewestBackupUndone {
+            older: older.to_string(),
+            newest: chosen.to_string(),
+        }),
+        None => Ok(()),
+    }
 }
 
 impl DataReview {
@@ -78,6 +137,9 @@ impl DataReview {
             }
             other => other?.with_anew(matches!(request, DataRequest::At { is_anew: true, .. })),
         };
+        if matches!(request, DataRequest::At { moment: Moment::Latest | Moment::LastGood, .. }) {
+            check_newest(reader, chosen)?;
+        }
         let mut review = Self { highest_revision: history.highest_revision(), ..Self::default() };
         let moment = match request {
             DataRequest::Default => Some(Moment::Latest),
@@ -94,33 +156,6 @@ impl DataReview {
             }
         }
         Ok(review)
-    }
-
-    /// Warns if `latest` or `last-good` means the data of another etcd cluster than the one that runs.
-    pub(crate) fn add_running_members(
-        &mut self,
-        reader: SideReader<'_>,
-        chosen: &Backup,
-        request: DataRequest,
-    ) -> Decision<()> {
-        if !matches!(request, DataRequest::At { moment: Moment::Latest | Moment::LastGood, .. }) {
-            return Ok(());
-        }
-        let history = match history(reader) {
-            // The review has a notice for such a store.
-            Err(EngineRequest::Unreachable(_)) => return Ok(()),
-            other => other?,
-        };
-        let running = running_members(reader)?;
-        if let Some(older) = history.continued_instead(chosen, BackupScope::default(), &running) {
-            self.notices.push(Notice::DataChoice(format!(
-                "the chosen restore point was not recorded from the etcd that runs now, but from \
-                 another etcd cluster, such as a restored copy or a restore that was undone; to \
-                 restore the running etcd's own data, choose the backup {} instead",
-                older.id()
-            )));
-        }
-        Ok(())
     }
 
     /// Returns a revision above all revisions in the store. A restore by hand may have passed the `planned` revision.

@@ -136,9 +136,7 @@ impl fmt::Display for Notice {
             Self::NewerRecording(time) => write!(
                 f,
                 "NEWER DATA are recorded in the continuous backup, until {time:.0}. To keep them, \
-                 set the option `at` (a point in time) to `latest`, instead of naming a backup. If \
-                 etcd was emptied, or most of its keys were deleted, before that time, set it to \
-                 `last-good`: the state just before that loss."
+                 name no backup."
             ),
             Self::DataChoice(warning) => write!(f, "Check the choice of data: {warning}."),
             Self::UnusableRecording(why) => {

@@ -1,7 +1,6 @@
 //! Compares the members of etcd with a backup.
 
 use hcp_etcd::backup::Backup;
-use hcp_etcd::internal::data_path::BackupScope;
 
 use super::{backups, placement};
 use crate::runbooks::data::decision::{Decision, SideReader};
@@ -10,9 +9,7 @@ use crate::runbooks::data::view::survivors::{MemberData, Survivors};
 
 /// Returns the data that can be seen without a pod on the volumes, and the newest good backup.
 pub(crate) fn find(reader: SideReader<'_>) -> Decision<Survivors> {
-    let id = reader.cluster()?.and_then(|cluster| cluster.openshift_id.as_deref());
-    let scope = BackupScope { openshift_id: id, needs_attachment: false };
-    compared_with(reader, backups::history(reader)?.good_backup(scope))
+    compared_with(reader, backups::history(reader)?.good_backup(backups::scope(reader)?))
 }
 
 pub(crate) fn compared_with(

@@ -4,18 +4,18 @@
 //! enough. The journal keeps the recipe, from which a later process gets the same file.
 
 use hcp_core::jiff::Timestamp;
-use hcp_etcd::backup::{Backup, BackupError, Chosen, DataChoice, Moment};
-use hcp_etcd::internal::data_path::{FinishedRestore, choose_moment, recipe_of};
+use hcp_etcd::backup::{Backup, Chosen, DataChoice, Moment};
+use hcp_etcd::internal::data_path::{BackupScope, FinishedRestore, choose_moment, recipe_of};
 
 use crate::runbooks::adapter::connection::Connections;
 use crate::runbooks::data::error::Fault;
 use crate::runbooks::data::fold::{DataOrigin, Fold};
-use crate::runbooks::data::location::Side;
 use crate::runbooks::data::reason::Refusal;
-use crate::runbooks::rules::backups::DataRequest;
+use crate::runbooks::engine::step_loop;
+use crate::runbooks::rules::backups::{self, DataRequest};
 
 pub(crate) enum BackupSelector {
-    /// The backup of the unfinished run, or else the newest one.
+    /// The data of the unfinished run, or else `latest`.
     Default,
     Backup(Box<Backup>),
     At(Moment),
@@ -24,6 +24,18 @@ pub(crate) enum BackupSelector {
 impl BackupSelector {
     pub(crate) fn named(backup: Option<&Backup>) -> Self {
         backup.map_or(Self::Default, |backup| Self::Backup(Box::new(backup.clone())))
+    }
+
+    /// Makes the default name its moment if only a fold has the newest data. Call this unless an
+    /// unfinished run has its data already.
+    pub(crate) async fn with_fold(self, connections: &Connections) -> Result<Self, Fault> {
+        if !matches!(self, Self::Default) {
+            return Ok(self);
+        }
+        let needs_fold = step_loop::attempt(connections, "", |views, now| {
+            backups::default_needs_fold(views.reader(connections.home, now))
+        });
+        Ok(if needs_fold.await? { Self::At(Moment::Latest) } else { self })
     }
 
     pub(super) const fn request(&self, is_anew: bool) -> DataRequest {
@@ -80,22 +92,19 @@ pub(super) struct SelectedData {
 }
 
 /// Asks the history, as each restore of etcd does.
-async fn choose(
-    connections: &Connections,
-    moment: Moment,
-    is_anew: bool,
-) -> Result<Chosen, BackupError> {
+async fn choose(connections: &Connections, moment: Moment, is_anew: bool) -> Result<Chosen, Fault> {
+    let (id, needs_attachment) = step_loop::attempt(connections, "", |views, now| {
+        // A time or a revision names its cluster, too.
+        if !matches!(moment, Moment::Latest | Moment::LastGood) {
+            return Ok((None, false));
+        }
+        let scope = backups::scope(views.reader(connections.home, now))?;
+        Ok((scope.openshift_id.map(str::to_owned), scope.needs_attachment))
+    })
+    .await?;
+    let scope = BackupScope { openshift_id: id.as_deref(), needs_attachment };
     let cluster = connections.location.target.to_string();
-    let store = &connections.store;
-    let mut chosen = choose_moment(store, &cluster, moment, is_anew).await?;
-    // A recovery needs objects, which only a fold inherits from an earlier whole backup.
-    if connections.home == Side::Destination
-        && !chosen.backup.has_attachment()
-        && chosen.backup.folded.is_none()
-    {
-        chosen = store.fold_locally(&cluster, moment).await?.into();
-    }
-    Ok(chosen)
+    Ok(choose_moment(&connections.store, &cluster, moment, is_anew, scope).await?)
 }
 
 /// Describes a restore of this backup or fold for its record in the store.

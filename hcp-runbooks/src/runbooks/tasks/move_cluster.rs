@@ -91,14 +91,17 @@ impl MoveCluster {
         let Some((state, notices, risks, uses_ovn, estimate)) = planned.await? else {
             return Ok(MovePlan::Finished);
         };
+        if begun.is_none() {
+            check_store(&connections).await?;
+        }
         connections.location.target.uid = Some(state.uid.clone());
         let backs_up_whole = connections.store.has_recipients();
-        let estimate =
-            estimate.map(|time| time.with_graceful_stop(connections.options.graceful_stop));
+        let mut choices = choices.unwrap_or_default();
+        choices.max_outage_seconds =
+            choices.max_outage_seconds.or_else(|| outage::default_limit(&state, estimate));
         let warnings = warnings(&risks, &connections.location);
         let plan_state =
             PlanState { warnings, ..PlanState::new(connections, state, begun.is_some()) };
-        let choices = choices.unwrap_or_default();
         Ok(MovePlan::Ready(Box::new(Self {
             plan_state,
             choices,
@@ -151,6 +154,11 @@ impl MoveCluster {
     }
 }
 
+/// Refuses a move whose backups the store would refuse.
+async fn check_store(connections: &Connections) -> Result<(), Fault> {
+    Ok(connections.store.check_writable(&connections.location.target.to_string()).await?)
+}
+
 impl Runbook for MoveCluster {
     type State = MoveState;
     /// The old namespace. Later, the cluster may have been moved back, and have a new one.
@@ -186,7 +194,15 @@ impl Runbook for MoveCluster {
         }
         match direction {
             Direction::Run => {
-                self.attempt(state.clone(), |context| context.source.namespace().cloned())
+                let namespace =
+                    self.attempt(state.clone(), |context| context.source.namespace().cloned());
+                Box::pin(async move {
+                    // A resumed move may have other keys than its first backup had.
+                    if !state.is_undo() && !state.phase.has_reached(Step::StopSource) {
+                        check_store(&self.plan_state.connections).await?;
+                    }
+                    namespace.await
+                })
             }
             Direction::Undo => ready(Ok(None)).boxed(),
         }
@@ -293,8 +309,7 @@ impl fmt::Display for MoveCluster {
                     f,
                     "This move was given no recipients (public age keys that encrypt backups), so \
                      it takes no whole backup (etcd plus the cluster's objects and keys). Without \
-                     a whole backup, losing the source can lose the cluster. To take one, give the \
-                     keys with the option `recipients-file`."
+                     a whole backup, losing the source can lose the cluster."
                 )?;
             }
         }

@@ -50,11 +50,14 @@ pub struct RecoverCluster {
 impl RecoverCluster {
     pub(crate) async fn find(
         mut connections: Connections,
-        selector: BackupSelector,
+        mut selector: BackupSelector,
     ) -> Result<Self, Fault> {
         let begun = claim(&connections).unfinished::<RecoverState>().await?;
         let begun = begun.map(|entry| entry.state);
         let run = new_run();
+        if begun.is_none() {
+            selector = selector.with_fold(&connections).await?;
+        }
         let request = selector.request(false);
         let earlier = begun.as_ref().map(|begun| (&*begun.backup, &begun.origin));
         let SelectedData { named, origin } =

@@ -47,7 +47,7 @@ pub struct RestoreInPlace {
 impl RestoreInPlace {
     pub(crate) async fn find(
         mut connections: Connections,
-        selector: BackupSelector,
+        mut selector: BackupSelector,
         resume_mode: ResumeMode,
     ) -> Result<Self, Stopped> {
         let location = connections.location.clone();
@@ -68,6 +68,10 @@ impl RestoreInPlace {
         let kept =
             found.as_ref().filter(|found| resume_mode != ResumeMode::Replace || !found.has_begun());
         let is_anew = resume_mode == ResumeMode::Replace;
+        let has_data = kept.is_some_and(|kept| kept.has_begun() || kept.is_named);
+        if !has_data && resume_mode != ResumeMode::Undo {
+            selector = selector.with_fold(&connections).await.map_err(describe)?;
+        }
         let request = selector.request(is_anew);
         let earlier = kept.map(|kept| (&*kept.backup, &kept.origin));
         let SelectedData { named, origin } =
@@ -90,8 +94,7 @@ impl RestoreInPlace {
             };
             let mut notices = Vec::new();
             if has_choice {
-                let mut review = DataReview::of(reader, &state.backup, request)?;
-                review.add_running_members(reader, &state.backup, request)?;
+                let review = DataReview::of(reader, &state.backup, request)?;
                 state.revision = review.revision_above(state.revision);
                 notices = review.notices;
             }
@@ -157,13 +160,12 @@ impl Runbook for RestoreInPlace {
     }
 
     fn estimate(&self) -> Option<Estimate> {
-        let PlanState { state, connections, .. } = &self.plan_state;
+        let state = &self.plan_state.state;
         let estimate = match state.strategy {
             RestoreStrategy::Prepared => self.details.starts?.prepared_restore(state.backup.size),
             RestoreStrategy::Script => self.details.starts?.plain_restore(state.backup.size),
         };
-        (!state.is_undo() && state.downtime == Downtime::default())
-            .then(|| estimate.with_graceful_stop(connections.options.graceful_stop))
+        (!state.is_undo() && state.downtime == Downtime::default()).then_some(estimate)
     }
 
     fn turned_back(&self, begun: RestoreState) -> Work<'_, RestoreState> {
@@ -306,7 +308,7 @@ impl fmt::Display for RestoreInPlace {
                 "All writes since {:.0} are lost. If etcd still answers, you can keep a copy of \
                  these writes by taking a new backup first. If you do, give this plan's backup or \
                  restore point explicitly when you restore, because the default is the newest \
-                 backup.",
+                 data.",
                 backup.time
             )?;
         }

@@ -130,7 +130,8 @@ fn upgrade_after_backup(world: &mut World, version: &str) {
 #[rustfmt::skip]
 const OBSTACLES: &[(&str, Change<World>)] = &[
     ("no-whole-backup", |world| *world.views.sites[DESTINATION].backups = vec![samples::backup(9)]),
-    ("", |world| add_backup(world, |backup| *backup = samples::backup(9))),
+    ("", |world| add_backup(world, |backup| *backup = samples::backup(99))),
+    ("newest-backup-lacks-data", |world| add_backup(world, |backup| *backup = samples::backup(9))),
     ("newest-backup-lacks-data", |world| add_backup(world, |backup| backup.revision = 1)),
     ("several-clusters", |world| add_backup(world, |backup| backup.openshift_id = Some("other".into()))),
     ("newer-manifest", |world| world.views.sites[DESTINATION].flawed_backups.push(flawed(2020, &json!({ "id": "newer-format", "format": 9 })))),

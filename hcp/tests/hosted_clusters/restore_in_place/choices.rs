@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use futures_util::FutureExt as _;
+use hcp::NextAction;
 use hcp::etcd::backup::{
     Backup, DataChoice, HostOptions, HostRestore, Moment, Recorder, RestoreRequest,
 };
@@ -49,7 +50,7 @@ spec:
 
 impl World {
     /// Checks the revision that each request means, for each of the three restores.
-    async fn all_restores_choose(&self, table: &[(DataChoice, u64)], hosted_default: &Backup) {
+    async fn all_restores_choose(&self, table: &[(DataChoice, u64)]) {
         let client = self.env.client();
         let config = StatefulSetConfig::new("default", "kv", Certificates::None);
         let set = HostedEtcd::of_stateful_set(&client, &config).await.unwrap();
@@ -76,9 +77,10 @@ impl World {
             let plans =
                 [of_set.unwrap().to_string(), of_host.unwrap().to_string(), hosted.to_string()];
             assert_eq!(plans.map(revision_in), [*revision; 3], "{data}");
+            if *data == LATEST {
+                assert_eq!(revision_in(self.plan(&client).await.unwrap().to_string()), *revision);
+            }
         }
-        let plan = self.plan(&client).await.unwrap().to_string();
-        assert_eq!(revision_in(plan), hosted_default.revision);
     }
 
     /// Records two writes that follow this backup.
@@ -111,26 +113,30 @@ async fn the_same_request_gives_the_same_data_in_all_three_restores() {
             world.put(&format!("many/{number}")).await;
         }
         let base = world.back_up().await;
-        world.all_restores_choose(&[by_id(&old), (LATEST, base.revision)], &base).await;
+        world.all_restores_choose(&[by_id(&old), (LATEST, base.revision)]).await;
 
         world.record_after(&base).await;
         let first = (DataChoice::At(Moment::Revision(base.revision + 1)), base.revision + 1);
         let table = [&newest(base.revision + 2)[..], &[first]].concat();
-        world.all_restores_choose(&table, &base).await;
+        world.all_restores_choose(&table).await;
 
         world.put("not recorded").await;
         let full = world.back_up().await;
-        world.all_restores_choose(&newest(full.revision), &full).await;
+        world.all_restores_choose(&newest(full.revision)).await;
 
         let all = etcd_client::DeleteOptions::new().with_prefix();
         world.etcd.client("etcd-0").await.unwrap().delete("many/", Some(all)).await.unwrap();
         let emptied = world.back_up().await;
-        let table = [(LATEST, emptied.revision), (LAST_GOOD, full.revision)];
-        world.all_restores_choose(&table, &emptied).await;
+        world.all_restores_choose(&[by_id(&emptied), (LAST_GOOD, full.revision)]).await;
+        let refusal = world.plan(&world.env.client()).await.unwrap_err();
+        assert!(refusal.has("newest-backup-lacks-data"), "{refusal}");
+        assert_eq!(refusal.next_actions(), [NextAction::ChooseLastGood, NextAction::AcceptLoss]);
+        world.store.accept_loss(PROD).await.unwrap();
+        world.all_restores_choose(&newest(emptied.revision)).await;
 
         let restore = RestoreChoices::default().with_backup(full.id());
         world.request(&world.env.client()).choices(restore).run(|_| ()).await.unwrap();
-        world.all_restores_choose(&newest(full.revision), &full).await;
+        world.all_restores_choose(&newest(full.revision)).await;
     };
     world.with_operators(test.boxed_local()).await;
 }

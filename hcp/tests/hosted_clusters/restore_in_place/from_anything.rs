@@ -251,7 +251,7 @@ async fn damage_is_noticed(options: RunOptions, is_arriving: fn(&Path) -> bool) 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_restore_and_a_salvage_warn_of_a_newer_recording() {
+async fn a_restore_has_a_newer_recording_and_a_salvage_warns_of_it() {
     const WARNING: &str = "NEWER DATA are recorded";
     let world = World::new().boxed_local().await;
     let backup = world.back_up().await;
@@ -272,7 +272,13 @@ async fn a_restore_and_a_salvage_warn_of_a_newer_recording() {
         stop.cancel();
         running.join_all().await;
 
-        assert!(plan().await.contains(WARNING));
+        let recorded = state.borrow().revision;
+        let default = plan().await;
+        assert!(default.contains(&format!("revision {recorded}")), "{default}");
+        assert!(!default.contains(WARNING), "{default}");
+        let named = RestoreChoices::default().with_backup(backup.id());
+        let named = world.request(&world.env.client()).choices(named).ready().await.unwrap();
+        assert!(named.to_string().contains(WARNING), "{named}");
         let salvage = world.salvage().await.to_string();
         assert!(salvage.contains(WARNING) && !salvage.contains("To lose the fewest writes"));
         world.put("not recorded").await;

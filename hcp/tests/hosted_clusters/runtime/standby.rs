@@ -63,11 +63,13 @@ async fn a_missing_first_segment_is_named(ctl: &Ctl, check: &str) {
     assert!(table.contains(&format!("revision {} is missing", second - 1)), "{table}");
     assert!(table.contains("--at works only for a single cluster; name one cluster"), "{table}");
     let by_name = check.replace("--all", "clusters/prod");
-    assert_eq!(notices(ctl, &by_name, "newer-recording").await, 1);
+    assert!(ctl.ends(&by_name, 1).await.err.contains("is missing"));
+    let by_id = format!("{by_name} --backup {}", base.id());
+    assert_eq!(notices(ctl, &by_id, "newer-recording").await, 1);
     ctl.ends(&format!("{by_name} --at {}", base.revision), 0).await;
 
     std::fs::rename(chain, changes.join(format!("{time}-1-{id}"))).unwrap();
-    assert_eq!(notices(ctl, &by_name, "unusable-recording").await, 1);
+    assert_eq!(notices(ctl, &by_id, "unusable-recording").await, 1);
     assert!(ctl.ends(check, 1).await.out.contains("may have newer data"));
     std::fs::remove_dir_all(changes).unwrap();
 }

@@ -25,8 +25,9 @@ use super::remedy::{
 use super::text::reasons;
 use crate::GitOps;
 use crate::NextAction::{
-    self, AbandonUndo, CleanUp, DeliverThroughApiServer, ExpectNodes, GiveHub, GiveStoreCa,
-    GiveUpDestination, LeaveSilentNodes, MoveAddressesByHand, NameBackup, NameRecoveredRelease,
+    self, AbandonUndo, AcceptBranch, AcceptLoss, ChooseLastGood, CleanUp, DeliverThroughApiServer,
+    ExpectNodes, GiveHub, GiveRecipients, GiveStoreCa, GiveUpDestination, LeaveSilentNodes,
+    MoveAddressesByHand, MoveWithoutWholeBackup, NameBackup, NameMoment, NameRecoveredRelease,
     NameSite, RestoreAnew, SkipTrial, SupplyKey, Undo, Unpause, Wait,
 };
 use crate::runbooks::data::location::Side;

@@ -1,17 +1,14 @@
 //! Plans a recovery: chooses the backup, and finds the obstacles and the notices.
 
-use std::collections::BTreeSet;
-
 use hcp_core::version::ReleaseVersion;
 use hcp_etcd::backup::Backup;
-use hcp_etcd::internal::data_path::BackupScope;
 
 use super::context::DecisionContext;
 use super::state::RecoverState;
 use crate::runbooks::data::decision::{
     Decision, SideReader, all_of, if_answered, refuse, refuse_each,
 };
-use crate::runbooks::data::effect::{every_one, joined};
+use crate::runbooks::data::effect::every_one;
 use crate::runbooks::data::reason::{Refusal, Risk};
 use crate::runbooks::data::recovered::Nodes;
 use crate::runbooks::data::view::addresses::Addresses;
@@ -52,10 +49,15 @@ pub(crate) fn choose(
     if let Some(cluster) = destination.cluster()? {
         return refuse(Refusal::ClusterExists { is_deleted: cluster.root.meta.is_deleted });
     }
-    let backup = named.cloned().map_or_else(|| newest(destination), Ok)?;
-    if backup.cluster != destination.location().target.to_string() || !backup.has_attachment() {
+    let backup = match named {
+        Some(named) => Some(named.clone()),
+        None => backups::default_backup(destination)?,
+    };
+    let cluster = destination.location().target.to_string();
+    let Some(backup) = backup.filter(|backup| backup.cluster == cluster && backup.has_attachment())
+    else {
         return refuse(Refusal::NoWholeBackup);
-    }
+    };
     // The journal needs its namespace, so a killed process may have left an empty one.
     let run = match destination.namespace()? {
         None => run,
@@ -71,17 +73,6 @@ pub(crate) fn choose(
         },
     };
     Ok(RecoverState::new(run.to_owned(), backup.into(), destination.now))
-}
-
-fn newest(destination: SideReader<'_>) -> Decision<Backup> {
-    let whole = destination.backups()?.iter().filter(|backup| backup.has_attachment());
-    let ids: BTreeSet<_> = whole.filter_map(|backup| backup.openshift_id.as_ref()).collect();
-    if ids.len() > 1 {
-        return refuse(Refusal::SeveralClusters { ids: joined(ids) });
-    }
-    let scope = BackupScope { openshift_id: None, needs_attachment: true };
-    let newest = backups::default_backup(destination, scope, &[])?;
-    newest.map_or_else(|| refuse(Refusal::NoWholeBackup), Ok)
 }
 
 /// Refuses with every obstacle to the start of a recovery. Otherwise, returns its risks.

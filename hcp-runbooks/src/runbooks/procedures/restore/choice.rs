@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use hcp_etcd::backup::Backup;
-use hcp_etcd::internal::data_path::BackupScope;
 
 use crate::runbooks::data::decision::{Decision, Probe, SideReader, all_of, if_answered, refuse};
 use crate::runbooks::data::reason::Refusal;
@@ -36,7 +35,7 @@ fn select(reader: SideReader<'_>, named: Option<&Backup>) -> Decision<Backup> {
     let id = reader.cluster()?.and_then(|cluster| cluster.openshift_id.as_deref());
     let backup = match named {
         Some(named) => named.clone(),
-        None => newest(reader, id)?,
+        None => backups::default_backup(reader)?.map_or_else(|| refuse(Refusal::NoBackup), Ok)?,
     };
     if backup.cluster != reader.location().target.to_string() || !backup.may_be_of(id) {
         let [its_id, id] =
@@ -44,11 +43,4 @@ fn select(reader: SideReader<'_>, named: Option<&Backup>) -> Decision<Backup> {
         return refuse(Refusal::ForeignBackup { name: backup.cluster, its_id, id });
     }
     Ok(backup)
-}
-
-fn newest(reader: SideReader<'_>, id: Option<&str>) -> Decision<Backup> {
-    let running = backups::running_members(reader)?;
-    let scope = BackupScope { openshift_id: id, needs_attachment: false };
-    let newest = backups::default_backup(reader, scope, &running)?;
-    newest.map_or_else(|| refuse(Refusal::NoBackup), Ok)
 }

@@ -17,7 +17,7 @@ use crate::runbooks::data::view::survivors::Survivors;
 use crate::runbooks::data::view::workloads::{API_SERVER, ETCD, SERVERS};
 use crate::runbooks::rules::fitness::{ESSENTIAL, health};
 use crate::runbooks::rules::forecast::{StopScope, forecast};
-use crate::runbooks::rules::{contents, preparation, survivors};
+use crate::runbooks::rules::{contents, preparation, survivors, workloads};
 
 /// What the caller wants done with a restore that has begun.
 #[derive(Clone, Copy, PartialEq)]
@@ -55,7 +55,7 @@ impl Details {
             survivors,
             should_salvage,
             unsaved: contents::user_volumes(reader)?,
-            starts: Some(Starts::of(reader.workloads()?)),
+            starts: Some(workloads::starts(reader)?),
             why_unprepared: if is_new { preparation::obstacle(reader)? } else { None },
         })
     }

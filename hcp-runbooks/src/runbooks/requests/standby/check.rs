@@ -3,7 +3,7 @@
 use futures_util::{FutureExt as _, StreamExt as _, stream};
 use hcp_core::jiff::Timestamp;
 use hcp_core::with_time_limit;
-use hcp_etcd::backup::{Backup, BackupError, Moment, Recorded};
+use hcp_etcd::backup::{Backup, BackupError, Recorded};
 use hcp_etcd::{Clock as _, SystemClock};
 use k8s_openapi::api::core::v1::Namespace;
 use kube::Api;
@@ -120,7 +120,7 @@ impl Standby {
         found.start.last_sign = newest.last_sign;
         if let Some(whole) = &newest.whole {
             let span = newest.recorded.newer_than(whole);
-            found.start.at = (span.is_some() && begun.is_none()).then_some(Moment::Latest);
+            found.start.is_recorded = span.is_some() && begun.is_none();
             found.recovery_point = Some(span.map_or(whole.time, |span| span.until));
             found.objects_time = Some(whole.time);
             connections.open(whole).await?;
@@ -138,8 +138,7 @@ impl Standby {
                 .await?;
         }
         found.start.key = begun.and_then(|entry| entry.key);
-        let selector = found.start.at.map_or(BackupSelector::Default, BackupSelector::At);
-        let plan = RecoverCluster::find(connections, selector).boxed().await?;
+        let plan = RecoverCluster::find(connections, BackupSelector::Default).boxed().await?;
         found.start.claims =
             plan.attempt(plan.plan_state.state.clone(), claims::of_cluster).await?;
         found.note(plan);

@@ -5,7 +5,6 @@ use std::fmt;
 
 use hcp_core::Printable;
 use hcp_core::jiff::Timestamp;
-use hcp_etcd::backup::Moment;
 use hcp_etcd::snapshot::Sha256Digest;
 use serde::Serialize;
 
@@ -58,7 +57,8 @@ pub struct ClusterReadiness {
 /// The input of the recovery that a check has planned.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Start {
-    pub(super) at: Option<Moment>,
+    /// `true` if a recorder has stored changes since the last whole backup.
+    pub(super) is_recorded: bool,
     /// The key of an unfinished run.
     pub(super) key: Option<String>,
     /// The time of the source's last write to the store.

@@ -13,7 +13,6 @@ use super::Standby;
 use super::readiness::{ClusterReadiness, Readiness, ReadinessState};
 use crate::runbooks::data::error::{Fault, Stopped};
 use crate::runbooks::data::location::Location;
-use crate::runbooks::data::options::RecoverChoices;
 use crate::runbooks::data::reason::Refusal;
 use crate::runbooks::procedures::recover::table::Step;
 use crate::runbooks::requests::request::recover;
@@ -59,7 +58,7 @@ impl Standby {
             return Err(describe(first, Refusal::SeveralSites { sites: sites.join("; ") }));
         }
         let since_check = SystemClock.now().duration_since(readiness.time).unsigned_abs();
-        if absent.iter().any(|found| found.start.at.is_some()) {
+        if absent.iter().any(|found| found.start.is_recorded) {
             sleep(SIGN_OF_LIFE.saturating_sub(since_check)).await;
         }
         let key = format!("all-{:.3}", readiness.time);
@@ -96,7 +95,6 @@ impl Batch<'_> {
         loop {
             let request = recover(client, &found.cluster, store, SourceIsOff)
                 .options(options.clone())
-                .choices(RecoverChoices { at: found.start.at, ..RecoverChoices::default() })
                 .encryption_keys(keys.clone())
                 .once(found.start.key.as_ref().unwrap_or(&self.key));
             let turn = match request.turn(self.runs, TURN).await {

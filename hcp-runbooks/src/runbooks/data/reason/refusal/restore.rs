@@ -25,7 +25,7 @@ subject! {
         problem: "{cause}",
         remedy: "for this operation, it is enough to name a backup of the production cluster by \
             its id",
-        next: [NameBackup],
+        next: [NameBackup, AcceptBranch],
     }
     NoBackup = "no-backup" {
         place: "the store",
@@ -46,13 +46,18 @@ subject! {
         remedy: "choose a backup of this cluster",
         next: [NameBackup],
     }
-    NewestBackupLacksData { fuller: String, newest: String } = "newest-backup-lacks-data" {
+    NewestBackupLacksData { cause: String } = "newest-backup-lacks-data" {
         place: "the store",
-        problem: "etcd has lost data, or has gone back to older data, between an earlier backup \
-            ({fuller}) and the newest backup ({newest})",
-        remedy: "choose a backup by its id: the earlier backup to get the lost data back, or the \
-            newest backup if the loss was intended",
-        next: [NameBackup],
+        problem: "the newest backup lacks data: {cause}",
+        remedy: "choose the last good data, or accept the present data",
+        next: [ChooseLastGood, AcceptLoss],
+    }
+    // Recorded changes are missing or unusable, or an import may have later writes.
+    NewestDataInDoubt { cause: String } = "newest-data-in-doubt" {
+        place: "the store",
+        problem: "{cause}",
+        remedy: "name a backup, or a recorded moment",
+        next: [NameBackup, NameMoment],
     }
     NewestBackupUndone { older: String, newest: String } = "newest-backup-undone" {
         place: "the store",
