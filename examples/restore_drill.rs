@@ -1,4 +1,4 @@
-//! Proves that the last backup can be restored: starts a real etcd with it, compares the data, and deletes this etcd
+//! Proves that the newest data can be restored: starts a real etcd with them, compares the data, and deletes this etcd
 //! again.
 //!
 //! ```text
@@ -12,7 +12,7 @@ mod usage;
 use std::error::Error;
 
 use hcp_etcd::Client;
-use hcp_etcd::backup::BackupStore;
+use hcp_etcd::backup::{BackupStore, DataChoice};
 use hcp_testkit::EtcdCluster;
 
 #[tokio::main]
@@ -22,11 +22,8 @@ async fn main() -> Result<(), Box<dyn Error>> {
             .into_iter();
     if let (Some(directory), Some(cluster)) = (args.next(), args.next()) {
         let store = BackupStore::directory(directory)?;
-        let backups = store.listing(&cluster).await?;
-        println!(
-            "{}",
-            store.drill(backups.newest()?.ok_or("there is no backup of that name")?).await?
-        );
+        let newest = Box::pin(store.choose(&cluster, &DataChoice::default())).await?;
+        println!("{}", newest.store.drill(&newest.backup).await?);
         return Ok(());
     }
     eprintln!("This run uses sample data. See --help.");

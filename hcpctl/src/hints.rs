@@ -1,20 +1,22 @@
 //! The flags and commands for the next actions that the libraries name.
 
+mod doubts;
+pub(crate) mod store;
+
 use std::fmt;
 
 use hcp::NextAction;
 use hcp::core::ShellCommand;
-use hcp::etcd::backup::{BackupError, Loss, RestoreRefusal};
+use hcp::etcd::backup::{BackupError, RestoreRefusal};
 use hcp::etcd::kube::SetRestoreError;
 use hcp::etcd::recovery::ReplacementError;
 use hcp::etcd::snapshot::RestoreError;
-use hcp::runbooks::{RunbookError, Stopped};
+use hcp::runbooks::RunbookError;
 
+pub(crate) use self::doubts::{data_doubt, doubt_with_hints};
 use crate::etcd::replace::{hints_for, replace_command};
 use crate::invocation;
 
-const ACCEPT_LOSS: &str = "to accept the loss instead, which restores nothing, but lets you \
-    repeat this command to use the newest data, from after the loss, run `hcpctl backup accept <CLUSTER>`";
 const NAME_LOG: &str = "to name the directory of the write-ahead log, add --wal-dir DIRECTORY";
 const SAVE_SURVIVOR: &str = "to make a backup of the surviving member, add --save-survivor";
 const IGNORE_SURVIVOR: &str =
@@ -91,24 +93,14 @@ pub(crate) fn backup_error(error: &anyhow::Error) -> Option<&BackupError> {
     }
 }
 
-/// Returns the loss that has stopped any command, also the restore of a hosted cluster.
-pub(crate) fn data_loss(error: &anyhow::Error) -> Option<&Loss> {
-    let of_runbook = match error.downcast_ref() {
-        Some(Stopped { error: RunbookError::Backup(inner), .. }) => Some(inner),
-        _ => None,
-    };
-    match of_runbook.or_else(|| backup_error(error))? {
-        BackupError::DataLost(loss) => Some(loss),
-        _ => None,
-    }
-}
-
 /// Returns the flags that answer a refusal of `hcp-etcd`, or `None` for any other error.
 pub(crate) fn of_plain_restore(error: &anyhow::Error) -> Option<Vec<String>> {
     if let Some(error) = error.downcast_ref() {
         return Some(of_replacement(error));
-    } else if let Some(loss) = data_loss(error) {
-        return Some(of_loss(loss));
+    } else if let Some(hints) = store::hints(error) {
+        return Some(hints);
+    } else if let Some(hints) = data_doubt(error) {
+        return Some(hints);
     }
     match error.downcast_ref() {
         Some(SetRestoreError::CannotStart { .. }) => return Some(Vec::new()),
@@ -129,30 +121,6 @@ pub(crate) fn of_plain_restore(error: &anyhow::Error) -> Option<Vec<String>> {
         _ => return None,
     };
     Some(vec![hint.to_owned()])
-}
-
-fn of_loss(loss: &Loss) -> Vec<String> {
-    let last_good = with_switches("--at last-good", &["at"]);
-    let Some(earlier) = &loss.earlier_deletion else {
-        let before_loss = format!("to use the newest data from before the loss, {last_good}");
-        return vec![before_loss, ACCEPT_LOSS.to_owned()];
-    };
-    let exact = match earlier.moment {
-        Some(moment) => ShellCommand::new("").flag("--at", moment),
-        None => ShellCommand::new("").flag("--backup", &earlier.backup),
-    };
-    vec![
-        format!(
-            "to do without the deleted keys, and use the newest data from before the loss, {}",
-            with_flags(exact, &["at"])
-        ),
-        format!(
-            "to get those keys back, from before the mass deletion (revision {}), and to \
-             drop all later writes, {last_good}",
-            earlier.deletion.revision
-        ),
-        ACCEPT_LOSS.to_owned(),
-    ]
 }
 
 fn of_replacement(error: &ReplacementError) -> Vec<String> {
@@ -191,12 +159,6 @@ fn replace_instead(serving: &[String]) -> ShellCommand {
     command
 }
 
-pub(crate) fn accept_branch(backup: &str) -> ShellCommand {
-    ShellCommand::new("hcpctl backup accept")
-        .placeholder(invocation::CLUSTER)
-        .flag("--backup", backup)
-}
-
 fn of_refusal(refusal: &RestoreRefusal) -> Vec<String> {
     const NEW_RUN: &str = "on the other hosts, add --run with the new run id that is then printed";
     let hint = match refusal {
@@ -223,21 +185,12 @@ fn of_refusal(refusal: &RestoreRefusal) -> Vec<String> {
         RestoreRefusal::CopyAddressInUse { .. } => {
             "to give the copy a free address, add --initial-cluster NAME=PEER-URL".to_owned()
         }
-        RestoreRefusal::TwoBranches { original, copy, .. } => {
+        RestoreRefusal::DataOfOtherName { name, .. } => {
+            let other = invocation::without(&["name", "backup", "at"]).arg(name);
             return vec![
-                format!(
-                    "if the original is the production cluster, run `{}`",
-                    accept_branch(original)
-                ),
-                format!("if the copy is the production cluster, run `{}`", accept_branch(copy)),
+                format!("to restore that etcd, run `{other}`"),
+                "to replace its data with those of the given name, add --replace-other".to_owned(),
             ];
-        }
-        RestoreRefusal::BranchUnknown { .. } => {
-            "the two clusters are the original etcd and a copy that was restored beside it; `hcpctl \
-             backup list <CLUSTER>` shows their backups; with the id of a backup of the production \
-             cluster, run \
-             `hcpctl backup accept <CLUSTER> --backup <ID>`"
-                .to_owned()
         }
         RestoreRefusal::IntactSnapshot { .. } => {
             return vec![
@@ -292,6 +245,7 @@ fn replacing_hint(action: NextAction) -> Option<String> {
             "to name the last good revision, {}",
             with_flags(with_value("--at", "REVISION"), &["at", "backup"])
         ),
+        NextAction::ChooseLastGood => doubts::before_loss(),
         NextAction::RestoreAnew => format!(
             "for a new restore, {}",
             with_flags(with_value("--anew --backup", "ID"), &["at", "backup", "anew", "undo"])
@@ -317,6 +271,8 @@ fn command_hint(action: NextAction) -> Option<String> {
             "run `hcpctl backup take <CLUSTER>`, with --config FILE, or with --store and the \
              other store flags that your backups use"
         }
+        NextAction::AcceptLoss => doubts::ACCEPT_LOSS,
+        NextAction::AcceptBranch => doubts::ACCEPT_BRANCH,
         NextAction::ListBackups => "run `hcpctl backup list <CLUSTER>`",
         NextAction::Restore => "run `hcpctl restore <CLUSTER>`",
         NextAction::Unpause => "run `hcpctl unpause <CLUSTER> --owner <OWNER>`",
@@ -344,7 +300,7 @@ fn hint(action: NextAction) -> Option<String> {
         NextAction::SkipTrial => {
             "to skip the trial (the rehearsal with a temporary pod or cluster), add --skip-trial"
         }
-        NextAction::StopGracefully => "to keep the audit events, add --graceful-stop",
+        NextAction::MoveWithoutWholeBackup => "to move anyway, add --without-whole-backup",
         NextAction::GiveStoreCa => "to give the CA of the store, add --ca-file FILE",
         NextAction::DeliverThroughApiServer => {
             "to send the backup through the API server, add --delivery api-server"

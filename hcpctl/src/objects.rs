@@ -9,7 +9,7 @@ use hcp::objects::{Keys, Namespace, Objects, Selector, before_deletion, history_
 use serde_json::json;
 
 use crate::cluster::Kube;
-use crate::exit::Exit;
+use crate::exit::{Finding, Findings};
 use crate::hints::with_hints;
 use crate::invocation::CLUSTER;
 use crate::output::{Output, lines, note, print_bytes};
@@ -18,7 +18,7 @@ use crate::store::Store;
 
 #[derive(clap::Args)]
 pub(crate) struct Get {
-    /// The id of the backup [default: the newest]
+    /// The id of the backup [default: the newest data, including recorded changes]
     #[arg(long, value_name = "ID")]
     backup: Option<String>,
     /// Use this point in time instead of a backup: latest, last-good, a revision, or a time such as 2026-01-31T03:00:00Z
@@ -39,9 +39,12 @@ pub(crate) struct Diff {
     /// The id of the older backup
     #[arg(long, value_name = "ID")]
     from: String,
-    /// The id of the newer backup [default: the newest]
-    #[arg(long, value_name = "ID")]
+    /// The id of the newer backup [default: the newest data, including recorded changes]
+    #[arg(long, value_name = "ID", visible_alias = "backup")]
     to: Option<String>,
+    /// Use this point in time as the newer state: latest, last-good, a revision, or a time such as 2026-01-31T03:00:00Z
+    #[arg(long, value_name = "MOMENT", conflicts_with = "to")]
+    at: Option<Moment>,
     #[command(flatten)]
     source: Source,
 }
@@ -97,10 +100,12 @@ impl Get {
         if self.for_apply && selector.name.is_none() && namespace.is_none() {
             let problem = "--for-apply needs one object or namespace; write RESOURCE/NAME for one \
                 object, or -n NAMESPACE without a resource for a whole namespace";
-            return Err(Exit::Usage.because(problem));
+            return Err(Finding::Usage.because(problem));
         }
         let objects = match self.at {
-            Some(moment) if moment != Moment::LastGood => self.source.fetch_at(moment).await?,
+            Some(moment @ (Moment::Time(_) | Moment::Revision(_))) => {
+                self.source.fetch_at(moment).await?
+            }
             moment => {
                 self.source.fetch(&self.source.find(self.backup.as_deref(), moment).await?).await?
             }
@@ -124,7 +129,7 @@ impl Get {
         output.only_text()?;
         // Nobody can hide the values inside the bytes of a Secret.
         if key.contains("/secrets/") && !self.source.show_secrets {
-            return Err(Exit::Usage.because(
+            return Err(Finding::Usage.because(
                 "this etcd key may hold a Secret, because its path contains \
                     /secrets/; to print its value, add --show-secrets",
             ));
@@ -160,7 +165,7 @@ fn print_namespace(namespace: &Namespace, output: Output) -> Result<()> {
 }
 
 impl History {
-    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         let (store, selector) = (self.store.read()?, selector(self.object.as_deref(), kube));
         if let Some(start) = &self.key_prefix {
             let name = |key: &[u8]| {
@@ -172,7 +177,7 @@ impl History {
                 0 => "No write of a key with this prefix was found.",
                 _ => "For the state before a listed write, use --at with its revision minus 1.",
             });
-            return Ok(Exit::refused_unless(changes.is_complete()));
+            return Ok(Finding::Unfinished.when(!changes.is_complete()));
         }
         let prefix = self.tenant.etcd_prefix.as_deref();
         let changes =
@@ -201,7 +206,7 @@ impl History {
             ),
             None => format!("No write of {selector} was found, but the recording has gaps."),
         });
-        Ok(Exit::refused_unless(changes.is_complete()))
+        Ok(Finding::Unfinished.when(!changes.is_complete()))
     }
 }
 
@@ -222,11 +227,11 @@ fn before_line(revision: u64) -> String {
 impl Diff {
     pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<()> {
         let older = self.source.find(Some(&self.from), None).await?;
-        let newer = self.source.find(self.to.as_deref(), None).await?;
-        if older.1 == newer.1 && self.to.is_none() {
+        let newer = self.source.find(self.to.as_deref(), self.at).await?;
+        if older.1.id() == newer.1.id() && self.to.is_none() {
             let problem = "--from names the newest backup, which would be compared with itself; \
                 name an older one, or add --to ID";
-            return Err(Exit::Usage.because(problem));
+            return Err(Finding::Usage.because(problem));
         }
         let (older, newer) = (self.source.fetch(&older).await?, self.source.fetch(&newer).await?);
         let differences = older.diff(&newer, &selector(self.source.object.as_deref(), kube))?;

@@ -24,7 +24,7 @@ use crate::cluster::{ClusterArg, Kube, Route};
 use crate::consent::Consent;
 use crate::destination::Destination;
 use crate::events::Events;
-use crate::exit::Exit;
+use crate::exit::{Finding, Findings};
 use crate::hints::{resume_hint, with_hints};
 use crate::output::{Output, lines, note};
 use crate::progress::{Bar, fitted, heartbeat, reporting};
@@ -38,7 +38,7 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 pub(crate) struct Restore {
     #[command(flatten)]
     cluster: ClusterArg,
-    /// The id of the backup [default: the backup of an unfinished run, or the newest]
+    /// The id of the backup [default: the backup of an unfinished run, or the newest data, including recorded changes]
     #[arg(long, value_name = "ID")]
     backup: Option<String>,
     /// Point-in-time recovery to this recorded moment: latest, last-good, a revision, or a time such as 2026-01-31T03:00:00Z
@@ -58,12 +58,15 @@ pub(crate) struct Move {
     cluster: ClusterArg,
     #[command(flatten)]
     destination: Destination,
-    /// The downtime limit, such as 10m: undo the move if the destination has not served this long after the API was stopped
+    /// The downtime limit, such as 10m: undo the move if the destination has not served this long after the API was stopped [default: ten times the estimate, and at least 15m]
     #[arg(long, value_name = "DURATION", value_parser = duration, conflicts_with = "undo")]
     max_outage: Option<Duration>,
     /// Confirm that you point the cluster's DNS names and addresses at the destination yourself
     #[arg(long)]
     addresses_by_hand: bool,
+    /// Move without --recipients-file, and so without a whole backup; losing a management cluster can then lose the hosted cluster
+    #[arg(long)]
+    without_whole_backup: bool,
     /// Do not restart the OVN pods of the hosted cluster
     #[arg(long)]
     skip_network_restart: bool,
@@ -120,7 +123,7 @@ struct Shared {
     /// Skip the trial pod, the pods that shorten a restore's downtime, and a move's trial cluster
     #[arg(long)]
     skip_trial: bool,
-    /// Give the API servers about 70 seconds to stop, so that an audit webhook gets all events
+    /// Give the API servers about 70 seconds to stop [default: only if the cluster has an audit webhook]
     #[arg(long)]
     graceful_stop: bool,
     #[command(flatten)]
@@ -156,7 +159,7 @@ struct Prepared {
 }
 
 impl Restore {
-    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         let Shared { consent, once, undo, .. } = &self.shared;
         if consent.is_unattended_in_pod() && once.is_none() && !undo {
             note(
@@ -184,7 +187,7 @@ impl Restore {
 }
 
 impl Move {
-    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         self.shared.run(self.prepare(kube), output).await
     }
 
@@ -196,6 +199,7 @@ impl Move {
             .with_give_up_source(self.give_up_source)
             .with_give_up_destination(self.give_up_destination)
             .with_abandon_undo(self.abandon_undo)
+            .without_whole_backup(self.without_whole_backup)
             .with_addresses_by_hand(self.addresses_by_hand)
             .with_skip_network_restart(self.skip_network_restart);
         choices.expected_nodes = self.expect_nodes.iter().cloned().collect();
@@ -253,7 +257,7 @@ impl Shared {
         &self,
         preparing: impl Future<Output = Result<Prepared>>,
         output: Output,
-    ) -> Result<Exit> {
+    ) -> Result<Findings> {
         let mut signal = pin!(signal::received());
         let asking = async {
             let prepared = preparing.await?;
@@ -267,7 +271,7 @@ impl Shared {
         let interrupted = || {
             let state =
                 state.borrow().unwrap_or("if a step has begun, the cluster may be paused or down");
-            Exit::Interrupted.because(format!("interrupted; {state}. {}", resume_hint()))
+            Finding::Interruption.because(format!("interrupted; {state}. {}", resume_hint()))
         };
         let agreed = tokio::select! {
             biased;
@@ -275,7 +279,7 @@ impl Shared {
             agreed = Box::pin(asking) => agreed?,
         };
         let Some(Prepared { planned, runbook, cluster, events, .. }) = agreed else {
-            return Ok(Exit::Done);
+            return Ok(Findings::NONE);
         };
         let result = match planned {
             Planned::Ended(result) => {
@@ -348,16 +352,16 @@ impl Shared {
         runbook: Runbook,
         cluster: &str,
         output: Output,
-    ) -> Result<Exit> {
+    ) -> Result<Findings> {
         if result.is_undone && !self.undo {
             let message = format!(
                 "the {runbook} with this --once key was undone; to start a new {runbook}, give --once another key"
             );
-            return Err(Exit::Refused.because(message));
+            return Err(Finding::Refusal.because(message));
         }
         if let Some(recovered) = &result.recovered {
             output.show(recovered)?;
-            return Ok(Exit::refused_unless(!recovered.has_no_node()));
+            return Ok(Finding::Unfinished.when(recovered.has_no_node()));
         }
         let end = if result.is_undone { "undone" } else { "finished" };
         let RunResult { backup, notes, outage_seconds, .. } = result;
@@ -368,7 +372,7 @@ impl Shared {
             format!("the {runbook} of {cluster} is {end}{}\n{notes}", outage.unwrap_or_default()),
             &json,
         )?;
-        Ok(Exit::Done)
+        Ok(Findings::NONE)
     }
 }
 

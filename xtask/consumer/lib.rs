@@ -10,7 +10,7 @@ use hcp::core::pause::{
 };
 use hcp::core::upgrade::{Fleet, Release, UpgradePolicy};
 use hcp::dump::Dump;
-use hcp::etcd::backup::{BackupStore, Moment, Recipients, Recorder, S3Config, Schedule};
+use hcp::etcd::backup::{BackupStore, DataChoice, Moment, Recipients, Recorder, S3Config, Schedule};
 use hcp::etcd::kube::HostedEtcd;
 use hcp::etcd::recovery::Depth;
 use hcp::etcd::{DiagnosisPolicy, EtcdMetrics, History, Monitor, diagnose};
@@ -198,6 +198,12 @@ pub async fn restore_one_host(store: BackupStore) -> Result {
     Ok(())
 }
 
+pub async fn restore_all(store: BackupStore, members: Vec<hcp::etcd::snapshot::RestoreMember>) -> Result {
+    let chosen = store.choose("main", &DataChoice::default()).await?; // fails if the data are in doubt
+    chosen.store.restore(&chosen.backup, &members).await?;
+    Ok(())
+}
+
 pub async fn replace_one_member() -> Result {
     use hcp::etcd::recovery::{HostMember, HostReplacement};
     use hcp::etcd::{Client, ClientOptions};
@@ -217,12 +223,13 @@ pub async fn open_store(client: hcp::etcd::Client) -> Result<hcp::etcd::backup::
 
     let mut config = StoreConfig::new("s3://backups");
     config.region = Some("eu-central-1".into());
+    config.recipients_file = Some("recipients.txt".into());
     let backup = config.open()?.take("clusters/prod", &client).await?;
     Ok(backup)
 }
 
 pub async fn back_up(client: Client) -> Result {
-    let store = BackupStore::s3(&S3Config::new("my-bucket", "eu-central-1"))?;
+    let store = BackupStore::s3(&S3Config::new("my-bucket", "eu-central-1"))?.allowing_unencrypted();
     let etcd = HostedEtcd::of_namespace(&client, "clusters-prod").await?;
     let backup = store.take("clusters/prod", &etcd.client()?).await?;
     println!("{}", store.drill(&backup).await?); // needs etcd on PATH
@@ -249,9 +256,8 @@ pub async fn pause_cluster(client: Client) -> Result {
 }
 
 pub async fn print_object(store: BackupStore) -> Result {
-    let backups = store.listing("clusters/prod").await?;
-    let backup = backups.newest()?.ok_or("no backup")?; // fails if a newer one is damaged
-    let objects = Objects::fetch(&store, backup).await?; // or Objects::open("backup.db")?
+    let newest = store.choose("clusters/prod", &DataChoice::default()).await?; // fails if the data are in doubt
+    let objects = Objects::fetch(&newest.store, &newest.backup).await?; // or Objects::open("backup.db")?
     let web = objects.get(&Selector::of("deployment").in_namespace("shop").named("web"))?;
     print!("{}", web.for_apply()?.to_yaml()?);
     Ok(())

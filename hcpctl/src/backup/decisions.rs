@@ -7,7 +7,8 @@ use serde_json::json;
 use super::rows;
 use crate::cluster::Kube;
 use crate::consent::Consent;
-use crate::exit::Exit;
+use crate::doubt;
+use crate::exit::Findings;
 use crate::output::{Output, note};
 use crate::progress::during;
 use crate::retention::Keep;
@@ -39,7 +40,7 @@ pub(crate) struct Accept {
 }
 
 impl Prune {
-    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         let (store, cluster) = (self.store.read()?, kube.stored_name(&self.cluster)?);
         let Listing { backups, orphan_snapshots, .. } = listing(&store, &cluster).await?;
         for orphan in &orphan_snapshots {
@@ -69,12 +70,12 @@ impl Prune {
             let deleted = during("pruning", store.prune(&cluster, &retention)).await?;
             output.either(format!("backups deleted: {}", deleted.len()), &deleted)?;
         }
-        Ok(Exit::Done)
+        Ok(Findings::NONE)
     }
 }
 
 impl Accept {
-    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         let (store, cluster) = (self.store.open()?, kube.stored_name(&self.cluster)?);
         let backups = listing(&store, &cluster).await?.backups;
         if let Some(id) = &self.backup {
@@ -85,14 +86,12 @@ impl Accept {
         let effect = match newest
             .filter(|newest| loss.is_some() || newest.open_deletion().is_some())
         {
-            Some(newest) => {
-                format!(
-                    "A backup has detected that etcd lost data. The last backup from before the \
-                     loss is kept, but restores will default to the newest backup, at present:\n{newest}"
-                )
-            }
-            None => "The newest backup shows no loss of data that needs to be accepted. If you go \
-                on, your decision is still recorded in the store."
+            Some(newest) => format!(
+                "A backup has detected that etcd lost data. The last backup from before the \
+                 loss is kept, but restores will default to the newest backup, at present:\n{newest}"
+            ),
+            None => "The newest backup shows no loss of data. A mass deletion that the continuous \
+                backup has recorded since then is accepted, too."
                 .to_owned(),
         };
         let plan = format!(
@@ -102,8 +101,10 @@ impl Accept {
         if self.consent.agree(plan, &json, output).await? {
             store.accept_loss(&cluster).await?;
             output.either(format!("the present state of {cluster} is accepted"), &json)?;
+            // An acceptance does not say which of two clusters is the production.
+            return Ok(doubt::check(&store, &cluster).await);
         }
-        Ok(Exit::Done)
+        Ok(Findings::NONE)
     }
 }
 
@@ -114,7 +115,7 @@ impl Accept {
         backups: &[Backup],
         id: &str,
         output: Output,
-    ) -> Result<Exit> {
+    ) -> Result<Findings> {
         let found = backups.iter().find(|backup| backup.id() == id && backup.imported.is_none());
         let backup = found.with_context(|| {
             let list = list_command(&self.cluster);
@@ -132,7 +133,7 @@ impl Accept {
             output
                 .either(format!("etcd cluster {} is the production", backup.cluster_id), &json)?;
         }
-        Ok(Exit::Done)
+        Ok(Findings::NONE)
     }
 }
 

@@ -8,12 +8,14 @@ use std::slice::from_ref;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
+use hcp::core::ShellCommand;
 use hcp::core::jiff::Timestamp;
-use hcp::etcd::backup::{Backup, BackupStore, ImportOptions, Listing, Moment};
+use hcp::etcd::backup::{Backup, BackupStore, ImportOptions, Moment};
 
 use super::rows;
 use crate::cluster::Kube;
-use crate::exit::Exit;
+use crate::doubt;
+use crate::exit::{Finding, Findings};
 use crate::output::{Output, note, print};
 use crate::progress::during;
 use crate::store::Store;
@@ -23,7 +25,7 @@ const STANDARD: &str = "-";
 
 #[derive(clap::Args)]
 pub(crate) struct Import {
-    /// The hosted cluster: NAMESPACE/NAME, or NAME with -n
+    /// The cluster's name in the store: NAMESPACE/NAME for a hosted cluster, or any name such as main
     cluster: String,
     /// The snapshot file, or - for standard input; the file may be packed with gzip, tar, zip or zstd
     file: PathBuf,
@@ -43,35 +45,46 @@ pub(crate) struct Export {
     cluster: String,
     /// The snapshot file to create, or - for standard output
     file: PathBuf,
-    /// The id of the backup [default: the newest]
+    /// The id of the backup [default: the newest data, including recorded changes]
     #[arg(long, value_name = "ID")]
     backup: Option<String>,
     /// Use this point in time instead of a backup: latest, last-good, a revision, or a time such as 2026-01-31T03:00:00Z
     #[arg(long, value_name = "MOMENT", conflicts_with = "backup")]
     at: Option<Moment>,
     /// Write a presigned URL for restoreSnapshotURL in place of the snapshot; the URL expires after this time, such as 2h
-    #[arg(long, value_name = "DURATION", value_parser = crate::time::duration, conflicts_with = "at")]
+    #[arg(long, value_name = "DURATION", value_parser = crate::time::duration)]
     presign: Option<Duration>,
     #[command(flatten)]
     store: Store,
 }
 
 impl Import {
-    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         let name = kube.stored_name(&self.cluster)?;
-        // A forgotten namespace must not begin a folder that no restore finds.
-        if kube.is_free_name(&self.cluster) && !self.is_known(&name).await {
-            kube.id(&self.cluster)?;
+        if kube.is_free_name(&self.cluster) {
+            self.check_namespace(&name).await?;
         }
         let store = self.store.create()?;
         let backup = during("importing", Box::pin(self.import(&store, &name))).await?;
         output.either(rows(from_ref(&backup)), &backup)?;
-        Ok(Exit::Done)
+        Ok(doubt::check(&store, &name).await)
     }
 
-    async fn is_known(&self, name: &str) -> bool {
-        let Ok(store) = self.store.read() else { return false };
-        store.listing(name).await.is_ok_and(|found| found != Listing::default())
+    /// Refuses a new name such as `prod` beside `clusters/prod`, because no restore of that cluster would find the import.
+    async fn check_namespace(&self, name: &str) -> Result<()> {
+        // The import itself reports a store that cannot be used.
+        let Ok(store) = self.store.read() else { return Ok(()) };
+        let names = store.clusters().await.unwrap_or_default();
+        let is_namesake =
+            |known: &&String| known.split_once('/').is_some_and(|(_, own)| own == name);
+        match names.iter().find(is_namesake) {
+            Some(hosted) if !names.iter().any(|known| known == name) => Err(Finding::Usage
+                .because(format!(
+                    "the store has no backup of {name:?}, but of {hosted:?}; write NAMESPACE/NAME, \
+                     or for another etcd, choose another name"
+                ))),
+            _ => Ok(()),
+        }
     }
 
     async fn import(&self, store: &BackupStore, name: &str) -> Result<Backup> {
@@ -79,9 +92,8 @@ impl Import {
         (options.time, options.size_limit) = (self.time, self.size_limit);
         if self.file == Path::new(STANDARD) {
             if io::stdin().is_terminal() {
-                return Err(
-                    Exit::Usage.because("standard input is a terminal; name a file, or use a pipe")
-                );
+                return Err(Finding::Usage
+                    .because("standard input is a terminal; name a file, or use a pipe"));
             }
             return Ok(store.import_stream(name, "standard input", io::stdin(), &options).await?);
         }
@@ -97,12 +109,12 @@ impl Import {
 }
 
 impl Export {
-    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         let to_stream = self.file == Path::new(STANDARD);
         if to_stream {
             output.only_text()?;
             if io::stdout().is_terminal() && self.presign.is_none() {
-                return Err(Exit::Usage
+                return Err(Finding::Usage
                     .because("standard output is a terminal; name a file, or use a pipe"));
             }
         } else {
@@ -118,6 +130,15 @@ impl Export {
             );
         }
         if let Some(valid) = self.presign {
+            if backup.folded.is_some() && self.backup.is_none() {
+                let fold = ShellCommand::new("hcpctl backup fold").arg(&name);
+                return Err(Finding::Refusal.because(format!(
+                    "the data up to revision {} are in the continuous backup, and only a backup has \
+                     a URL\n  hint: to store them as a backup, run `{}`, and add --backup with its id",
+                    backup.revision,
+                    fold.flag("--at", self.at.unwrap_or(Moment::Latest))
+                )));
+            }
             let url = during("verifying", store.restore_snapshot_url(&backup, valid)).await?;
             note(
                 "note: whoever has this URL can read the backup; a HostedCluster that is created \
@@ -148,6 +169,6 @@ impl Export {
             let text = format!("{backup}\nwritten to {}, NOT encrypted", self.file.display());
             output.either(text, &backup)?;
         }
-        Ok(Exit::Done)
+        Ok(Findings::NONE)
     }
 }

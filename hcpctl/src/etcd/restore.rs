@@ -17,7 +17,7 @@ use super::next::Subject;
 use super::target::Place;
 use crate::cluster::Kube;
 use crate::consent::Consent;
-use crate::exit::Exit;
+use crate::exit::{Finding, Findings};
 use crate::hints::restore_anew;
 use crate::invocation;
 use crate::output::{Output, note};
@@ -49,6 +49,9 @@ pub(crate) struct Restore {
     /// Restore although a member has newer data than the store; the restored cluster lacks those writes
     #[arg(long)]
     ignore_survivor: bool,
+    /// Restore although a member has the data of another name in the store
+    #[arg(long)]
+    replace_other: bool,
     /// For a StatefulSet: cancel an unfinished restore that has changed no data, or whose StatefulSet is deleted
     #[arg(long, conflicts_with_all = ["member", "anew"])]
     cancel: bool,
@@ -72,7 +75,7 @@ pub(crate) struct Restore {
     /// Allow restoring only a minority of the old members; use this only if the other members can never start again
     #[arg(long, conflicts_with = "statefulset", help_heading = HOSTS)]
     others_are_gone: bool,
-    /// All members as comma-separated NAME=PEER-URL [default: the members in the backup; for a copy, this member at localhost]
+    /// All members as comma-separated NAME=PEER-URL [default: the voters in the backup; for a copy, this member at localhost]
     #[arg(long, value_name = "MEMBERS", value_delimiter = ',', value_parser = peer, conflicts_with = "statefulset", help_heading = HOSTS)]
     initial_cluster: Vec<(MemberName, EtcdUrl)>,
     /// The owner of the restored files: the user that runs etcd, or UID:GID [default: the owner of the old data]
@@ -91,7 +94,7 @@ pub(crate) struct Restore {
 }
 
 impl Restore {
-    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         let Some((member, data_dir)) = self.member.clone().zip(self.data_dir.clone()) else {
             return Box::pin(self.restore_set(kube, output)).await;
         };
@@ -119,7 +122,7 @@ impl Restore {
             reporting("reading the data", Box::pin(HostRestore::plan(&store, request, host)))
                 .await?;
         if !self.consent.agree(plan.to_string(), &plan, output).await? {
-            return Ok(Exit::Done);
+            return Ok(Findings::NONE);
         }
         let restored = reporting("restoring", Box::pin(plan.run())).await?;
         output.show(&restored)?;
@@ -136,7 +139,7 @@ impl Restore {
                 restored.run
             ));
         }
-        Ok(Exit::Done)
+        Ok(Findings::NONE)
     }
 
     /// While the original is being backed up, `latest` means other data on each host of a copy.
@@ -170,13 +173,13 @@ impl Restore {
         command
     }
 
-    async fn restore_set(&self, kube: &Kube, output: Output) -> Result<Exit> {
+    async fn restore_set(&self, kube: &Kube, output: Output) -> Result<Findings> {
         if let Some(name) = self.place.set_name().filter(|_| self.cancel) {
             return Box::pin(self.cancel(kube, name, output)).await;
         }
         let found = self.place.stateful_set(kube).await?;
         let (management, etcd, subject) =
-            found.ok_or_else(|| Exit::Usage.because("add --member or --statefulset"))?;
+            found.ok_or_else(|| Finding::Usage.because("add --member or --statefulset"))?;
         if self.save_survivor {
             let saving = async |store: &BackupStore| {
                 Ok(Box::pin(SetRestore::save_survivor(&etcd, store, &self.name)).await?)
@@ -193,7 +196,7 @@ impl Restore {
             plan = plan.with_stop_first();
         }
         if !self.consent.ask(&management, &plan, &plan, output).await? {
-            return Ok(Exit::Done);
+            return Ok(Findings::NONE);
         }
         let restored = Box::pin(plan.run_with_reports(|report| note(report))).await?;
         output.show(&restored)?;
@@ -203,11 +206,12 @@ impl Restore {
         if !restored.diagnosis.alarms.is_empty() {
             note(format!("next: {}", subject.command("maintain")));
         }
-        Ok(Exit::refused_unless(restored.diagnosis.alarms.is_empty()))
+        let alarms = Finding::Problem.when(!restored.diagnosis.alarms.is_empty());
+        Ok(alarms.and(Finding::Unfinished.when(!restored.absent.is_empty())))
     }
 
     /// The set and its certificates may be gone, so only the name of the set is used.
-    async fn cancel(&self, kube: &Kube, name: &str, output: Output) -> Result<Exit> {
+    async fn cancel(&self, kube: &Kube, name: &str, output: Output) -> Result<Findings> {
         let set = kube.id(name)?;
         let management = kube.connect().await?;
         let subject = Subject::StatefulSet(set.to_string());
@@ -226,7 +230,7 @@ impl Restore {
                 note(format!("next: {}", subject.command("status")));
             }
         }
-        Ok(Exit::Done)
+        Ok(Findings::NONE)
     }
 
     async fn request(&self) -> Result<(BackupStore, RestoreRequest)> {
@@ -247,7 +251,7 @@ impl Restore {
             )
         };
         (request.anew, request.ignore_survivor) = (self.anew, self.ignore_survivor);
-        request.is_copy = self.copy;
+        (request.is_copy, request.replace_other) = (self.copy, self.replace_other);
         Ok((with_programs(store, self.programs.as_deref()), request))
     }
 
@@ -255,7 +259,7 @@ impl Restore {
         &self,
         saving: impl AsyncFnOnce(&BackupStore) -> Result<Backup>,
         output: Output,
-    ) -> Result<Exit> {
+    ) -> Result<Findings> {
         let plan = format!(
             "Make a backup of the surviving member, which still has its data, and store the \
              backup under the name {}. Nothing is restored yet.",
@@ -268,7 +272,7 @@ impl Restore {
             output.show(&backup)?;
             note(format!("next: {}", restore_anew(backup.id())));
         }
-        Ok(Exit::Done)
+        Ok(Findings::NONE)
     }
 }
 

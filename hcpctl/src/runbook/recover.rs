@@ -12,7 +12,7 @@ use hcp::runbooks::{Readiness, RecoverChoices, RunPhase, RunStatus, Runs, Source
 use super::{Arrival, Prepared, Runbook, STOP_TIMEOUT, Shared};
 use crate::cluster::Kube;
 use crate::events::Events;
-use crate::exit::Exit;
+use crate::exit::{Finding, Findings};
 use crate::hints::with_hints;
 use crate::output::{Output, lines, note};
 use crate::progress::during;
@@ -45,7 +45,7 @@ pub(crate) struct Recover {
     /// Continue without the nodes that send no heartbeat; their Machines stay paused
     #[arg(long)]
     leave_silent_nodes: bool,
-    /// The id of the backup [default: the backup of an unfinished run, or the newest whole backup]
+    /// The id of the backup [default: the backup of an unfinished run, or the newest data, with the objects of the newest whole backup]
     #[arg(long, value_name = "ID")]
     backup: Option<String>,
     /// Point-in-time recovery to this recorded moment: latest, last-good, a revision, or a time such as 2026-01-31T03:00:00Z
@@ -64,7 +64,7 @@ pub(crate) struct Recover {
 }
 
 impl Recover {
-    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         if let Some(cluster) = &self.cluster {
             return self.shared.run(self.prepare(cluster, kube), output).await;
         }
@@ -80,7 +80,7 @@ impl Recover {
                  again, it first waits up to 30 seconds for the Lease to expire",
             );
         }
-        Err(Exit::Interrupted.because("interrupted; to resume, run the same command again"))
+        Err(Finding::Interruption.because("interrupted; to resume, run the same command again"))
     }
 
     fn store(&self) -> Result<BackupStore> {
@@ -106,7 +106,7 @@ impl Recover {
         Ok(Prepared { planned, runbook: Runbook::Recovery, cluster, events, place })
     }
 
-    async fn run_all(&self, runs: &Runs, kube: &Kube, output: Output) -> Result<Exit> {
+    async fn run_all(&self, runs: &Runs, kube: &Kube, output: Output) -> Result<Findings> {
         let (store, management) = (self.store()?, kube.connect().await?);
         let except = self.except.iter().map(|name| kube.stored_name(name));
         let mut standby = Standby::new(&management.client, &store)
@@ -120,14 +120,14 @@ impl Recover {
         }
         let readiness = during("planning each recovery", standby.check()).await?;
         if readiness.clusters.is_empty() {
-            return Err(Exit::Refused.because(
+            return Err(Finding::Refusal.because(
                 "no hosted cluster to recover was found in the backup store; check that \
                     this is the right store, and that -n, --site and --except do not exclude \
                     every cluster",
             ));
         }
         if !self.shared.consent.ask(&management, plan_text(&readiness), &readiness, output).await? {
-            return Ok(Exit::refused_unless(readiness.is_ready()));
+            return Ok(Finding::Refusal.when(!readiness.is_ready()));
         }
         let report =
             |cluster: &str, status: &RunStatus| note(format!("{cluster}: {}", status.message));
@@ -154,7 +154,7 @@ fn plan_text(readiness: &Readiness) -> String {
     }
 }
 
-fn show_ends(ends: &BTreeMap<String, RunStatus>, output: Output) -> Result<Exit> {
+fn show_ends(ends: &BTreeMap<String, RunStatus>, output: Output) -> Result<Findings> {
     let has_succeeded = |status: &&RunStatus| {
         status.phase == RunPhase::Finished
             && status.recovered.iter().all(|found| !found.has_no_node())
@@ -184,5 +184,5 @@ fn show_ends(ends: &BTreeMap<String, RunStatus>, output: Output) -> Result<Exit>
         ),
     };
     output.either(lines(reports.chain([sum])), ends)?;
-    Ok(Exit::refused_unless(good == ends.len()))
+    Ok(Finding::Unfinished.when(good < ends.len()))
 }

@@ -9,20 +9,20 @@ use std::process::Command;
 use etcd_client::{DeleteOptions, GetOptions};
 use hcp_testkit::EtcdAssets;
 
-use super::histories::Host;
+use super::histories::{Host, id_in};
 use super::hosts::{Hosts, printed, printed_run, put};
 use crate::ends;
 
 const LOST: &str = "has lost data";
 
 /// Returns other hosts with the same store.
-fn spare_hosts(original: &Host) -> Hosts {
+pub(super) fn spare_hosts(original: &Host) -> Hosts {
     let spare = Hosts::new();
     symlink(original.hosts.path("store"), spare.path("store")).unwrap();
     spare
 }
 
-fn restore_onto(spare: &Hosts, size: usize) -> String {
+pub(super) fn restore_onto(spare: &Hosts, size: usize) -> String {
     let members: Vec<_> = (0..size).map(|at| format!("m{at}={}", spare.peer_url(at))).collect();
     let (user, group) = spare.owner;
     format!(
@@ -103,11 +103,15 @@ async fn a_restore_beside_running_members_is_a_copy_and_after_their_stop_a_move(
 
 /// Restores the newest backup into the first data directory with `etcdutl`.
 fn restore_by_hand(hosts: &Hosts) {
+    restore_with_bump(hosts, 1_000_000_000);
+}
+
+fn restore_with_bump(hosts: &Hosts, bump: i64) {
     hosts.run("backup export main by-hand.db", 0);
     fs::remove_dir_all(hosts.path("m0")).unwrap();
     let (user, group) = hosts.owner;
     let script = format!(
-        "{} snapshot restore by-hand.db --bump-revision 1000000000 --mark-compacted --name m0 --data-dir m0 \
+        "{} snapshot restore by-hand.db --bump-revision {bump} --mark-compacted --name m0 --data-dir m0 \
          --initial-advertise-peer-urls {url} --initial-cluster m0={url} && chown -R {user}:{group} m0",
         EtcdAssets::find().unwrap().etcdutl.display(),
         url = hosts.peer_url(0)
@@ -124,17 +128,18 @@ async fn a_person_decides_between_two_living_branches() {
     let mut copy = spare.start_all(1).await;
     take_id(&spare);
     put(&mut original.etcd, 20..30).await;
-    assert!(!original.take().contains(LOST));
-    assert!(spare.run("backup drill main", 0).contains("etcd has 30 keys"));
+    assert!(!original.take_in_doubt().contains(LOST));
+    // The store cannot tell a rehearsal from a move whose old host has returned.
+    spare.run("backup drill main", 1);
 
     put(&mut copy, 100..105).await;
-    let of_copy = take_id(&spare);
+    let taken = spare.run("backup take main ETCD", 1);
     let refusal = original.restore("--dry-run", 1);
-    assert!(refusal.contains("two etcd clusters") && refusal.contains(&of_copy));
-    spare.run(&printed_run(&refusal, "the copy is the production cluster, "), 0);
+    assert!(refusal.contains("two etcd clusters") && refusal.contains(id_in(&taken)));
+    spare.run(&printed_run(&refusal, "the restored etcd is the production, "), 0);
     assert!(spare.run("backup drill main", 0).contains("etcd has 25 keys"));
     assert!(original.take().contains("this etcd is a copy of main"));
-    spare.run(&printed_run(&refusal, "the original is the production cluster, "), 0);
+    spare.run(&printed_run(&refusal, "the older etcd is the production, "), 0);
     assert!(spare.run("backup drill main", 0).contains("etcd has 30 keys"));
 }
 
@@ -212,6 +217,19 @@ async fn a_restore_with_etcdutl_is_no_loss() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_move_whose_revision_ends_in_999_by_chance_is_no_copy() {
+    let mut original = Host::with_keys(20).await;
+    original.take();
+    let revision = original.etcd.status().await.unwrap().header().unwrap().revision();
+    original.stop().await;
+    let mut spare = spare_hosts(&original);
+    restore_with_bump(&spare, 3_600_000_000_999 - revision);
+    put(&mut spare.start_all(1).await, 20..25).await;
+    assert!(!spare.run("backup take main ETCD", 0).contains("is a copy"));
+    assert!(spare.run("backup drill main", 0).contains("etcd has 25 keys"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_restore_exceeds_a_revision_that_etcdutl_has_raised_beyond_the_time() {
     let mut host = Host::with_keys(20).await;
     let older = take_id(&host.hosts);
@@ -237,12 +255,12 @@ async fn the_hints_after_a_clean_up_and_a_loss_name_both_moments() {
     let mut host = Host::with_keys(20).await;
     host.take();
     host.etcd.delete("key/", Some(DeleteOptions::new().with_prefix())).await.unwrap();
-    host.take();
+    host.take_in_doubt();
     put(&mut host.etcd, 100..103).await;
-    host.take();
+    host.take_in_doubt();
     host.wipe();
     host.start().await;
-    host.take();
+    host.take_in_doubt();
     host.stop().await;
 
     let refusal = host.restore("", 1);

@@ -29,6 +29,13 @@ impl Host {
         self.hosts.run("backup take main ETCD", 0)
     }
 
+    /// Takes a backup after a loss or a mass deletion, or beside an undecided second cluster.
+    pub(super) fn take_in_doubt(&self) -> String {
+        let taken = self.hosts.run("backup take main ETCD", 1);
+        assert!(taken.contains("the new backup is stored") && taken.contains("backup accept main"));
+        taken
+    }
+
     /// The defragmentation commits the database.
     pub(super) async fn stop(&mut self) {
         self.etcd.defragment().await.unwrap();
@@ -96,9 +103,9 @@ async fn a_compaction_hides_no_loss_and_the_emptied_member_is_no_survivor() {
     host.start().await;
     host.heartbeats(20).await;
     host.compact().await;
-    assert!(host.take().contains(LOST));
+    assert!(host.take_in_doubt().contains(LOST));
     host.hosts.run(PRUNE, 0);
-    let list = host.hosts.run("backup list main", 0);
+    let list = host.hosts.run("backup list main", 1);
     assert!(
         list.contains("branch 2, begun after etcd lost") && list.contains("`latest` is refused")
     );
@@ -143,10 +150,10 @@ async fn a_disk_that_has_gone_back_is_a_loss_until_the_true_data_return() {
     host.copy_disk("old", "m0");
     host.start().await;
     host.heartbeats(9).await;
-    assert!(host.take().contains(LOST));
+    assert!(host.take_in_doubt().contains(LOST));
     host.heartbeats(1).await;
     host.compact().await;
-    assert!(host.take().contains(LOST));
+    assert!(host.take_in_doubt().contains(LOST));
     assert!(host.hosts.run("backup drill main --at last-good", 0).contains("etcd has 10 keys"));
     host.stop().await;
     host.copy_disk("true", "m0");
@@ -187,7 +194,7 @@ async fn a_mass_deletion_is_undone_and_stays_undone_after_two_more_disasters() {
     host.delete_all().await;
     protect.caught_up().await;
     drop(protect);
-    assert!(host.take().contains("most of the 30 keys were deleted after revision 31"));
+    assert!(host.take_in_doubt().contains("most of the 30 keys were deleted after revision 31"));
     host.hosts.run(PRUNE, 0);
     host.stop().await;
     host.restore("--at last-good", 0);
@@ -261,7 +268,7 @@ async fn an_encrypted_store_gets_no_name_and_no_value_in_plain() {
     host.hosts.run("backup take main ETCD --recipients-file recipients.txt", 0);
     put(&mut host.etcd, 3..5).await;
     host.stop().await;
-    assert!(host.restore("--save-survivor", 3).contains("--recipients-file"));
+    assert!(host.restore("--save-survivor", 1).contains("--recipients-file"));
     let saved = host.restore("--save-survivor --identity-file key.txt", 0);
     assert_eq!(shell("grep -ra -e key/0 -e value-0 store", &host.hosts), Some(1));
     host.hosts.run(&printed_run(&saved, "next: "), 0);
@@ -277,13 +284,13 @@ async fn neither_a_backup_in_its_middle_nor_an_older_version_hides_a_mass_deleti
             assert!(!taken.contains("warning"));
             let range = DeleteOptions::new().with_range(format!("key/{end:04}"));
             host.etcd.delete("key/", Some(range)).await.unwrap();
-            taken = host.take();
+            taken = if end == steps[0] { host.take() } else { host.take_in_doubt() };
             host.hosts.run(PRUNE, 0);
         }
         assert!(taken.contains("most of the 100 keys were deleted"));
 
         // Version 0.1.3 writes neither field.
-        let name = format!("store/main/{}.json", id_in(&host.take()).split('-').next().unwrap());
+        let name = format!("store/main/{}.json", id_in(&host.take_in_doubt()).split('-').next().unwrap());
         let path = host.hosts.path(&name);
         let mut manifest: serde_json::Map<_, _> =
             serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
@@ -305,7 +312,7 @@ async fn a_restored_member_without_later_writes_may_be_of_another_branch() {
     host.wipe();
     host.start().await;
     host.heartbeats(9).await;
-    let emptied = host.take();
+    let emptied = host.take_in_doubt();
     host.wipe();
     for (backup, is_other) in [(continued, false), (emptied, true)] {
         host.restore(&old, 0);

@@ -75,7 +75,7 @@ async fn one_remaining_host_is_restored_under_its_name() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_plan_names_a_learner_and_an_alarm() {
+async fn a_restore_leaves_out_a_learner_and_an_alarm() {
     let mut host = Host::with_keys(1).await;
     let learner = Some(MemberAddOptions::new().with_is_learner());
     host.etcd.member_add([host.hosts.peer_url(1)], learner).await.unwrap();
@@ -93,7 +93,11 @@ async fn the_plan_names_a_learner_and_an_alarm() {
     host.take();
     host.wipe();
     let plan = host.hosts.run(&dry_run(""), 0);
-    assert!(plan.contains("m1 is a learner") && plan.contains("have an alarm"));
+    assert!(plan.contains("The learner m1 is left out"));
+    assert!(host.restore("", 0).contains("All members are restored"));
+    assert_eq!(host.start().await, 1);
+    assert_eq!(host.etcd.member_list().await.unwrap().members().len(), 1);
+    host.etcd.put("accepted", "", None).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]

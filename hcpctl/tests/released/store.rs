@@ -1,4 +1,4 @@
-//! The store that 0.1.5 has written. It is compressed, encrypted and signed.
+//! Frozen stores. That of 0.1.5 is compressed, encrypted and signed.
 
 use std::process::Command;
 
@@ -12,9 +12,9 @@ const FROZEN: &str = "hcp-etcd/tests/data/released";
 struct Store(TempDir);
 
 impl Store {
-    fn new() -> Self {
+    fn new(name: &str) -> Self {
         let folder = tempfile::tempdir().unwrap();
-        let frozen = format!("../{FROZEN}/store-0.1.5");
+        let frozen = format!("../{FROZEN}/{name}");
         ends(Command::new("cp").args(["-r", &frozen]).arg(folder.path().join("store")), 0);
         Self(folder)
     }
@@ -35,7 +35,7 @@ impl Store {
 
 #[test]
 fn the_recordings_before_and_after_a_restore_have_their_values() {
-    let store = Store::new();
+    let store = Store::new("store-0.1.5");
     ends(&mut store.command("backup verify main"), 0);
     for (key, value) in
         [("a", "backed-up"), ("b", "recorded"), ("c", "backed-up"), ("d", "recorded")]
@@ -51,9 +51,25 @@ fn the_recordings_before_and_after_a_restore_have_their_values() {
 
 #[test]
 fn the_accepted_copy_wins_over_a_newer_backup_of_the_original() {
-    let store = Store::new();
+    let store = Store::new("store-0.1.5");
     ends(&mut store.command("backup verify copied"), 0);
     assert_eq!(store.value("copied --etcd-key b"), "copy");
     let newest = "--backup 20270108T131622.541Z-75d0fc2b74984689";
     assert_eq!(store.value(&format!("copied --etcd-key c {newest}")), "original");
+}
+
+#[test]
+fn the_decisions_about_an_old_host_and_a_recorded_deletion_hold() {
+    let store = Store::new("store-decided");
+    let path = store.0.path().join("store");
+    for (cluster, decision, owner, doubt) in [
+        ("moved", "last.branch", "new", "two etcd clusters"),
+        ("cleaned", "last.acceptance", "cleaned", "mass deletion"),
+    ] {
+        let mut get = hcpctl(&format!("backup get {cluster} --etcd-key owner"));
+        get.arg("--store").arg(&path);
+        assert_eq!(ends(&mut get, 0).0, owner);
+        std::fs::remove_file(path.join(cluster).join(decision)).unwrap();
+        assert!(ends(&mut get, 1).1.contains(doubt), "{cluster}");
+    }
 }
