@@ -2,6 +2,7 @@
 
 #[cfg(feature = "azure")]
 pub(super) mod azure;
+mod ballots;
 mod cache;
 mod changes;
 mod check;
@@ -33,7 +34,7 @@ mod remembered;
 pub(super) mod restores;
 pub(super) mod scratch;
 pub(super) mod segment;
-mod segments;
+pub(super) mod segments;
 pub(super) mod source;
 mod take;
 mod target;
@@ -42,6 +43,7 @@ mod tests;
 mod tidy;
 mod upload;
 pub(super) mod verification;
+mod volume;
 
 use std::fmt;
 use std::path::{Path as FilePath, PathBuf};
@@ -67,7 +69,9 @@ use self::local_fold::Unstored;
 use self::policy::WritePolicy;
 use self::presence::Presence;
 use self::remembered::RememberedStore;
+use self::volume::Volume;
 use super::clouds::environment::Environment;
+use super::clouds::file_threads::FileThreads;
 use super::formats::codec::Codec;
 #[cfg(feature = "age")]
 use super::formats::keys::{Identities, Recipients};
@@ -81,6 +85,7 @@ use super::{Backup, BackupError, S3Config};
 const TURNS: usize = 4;
 /// The greatest number of small files that one call reads at the same time.
 const READERS: usize = 48;
+const SCRATCH_THREADS: usize = 8;
 /// The age at which a file without a manifest counts as abandoned.
 const LEFT_OVER: Duration = Duration::from_secs(24 * 60 * 60);
 
@@ -149,11 +154,13 @@ pub struct BackupStore {
     /// The folder in the bucket. `objects` adds it to each name, and `signer` does not.
     folder: Path,
     /// The same store, if it is a directory.
-    pub(super) local: Option<Arc<LocalFileSystem>>,
+    pub(super) local: Option<Volume>,
     presence: Option<Arc<Presence>>,
     /// `false` for a directory, and for the caller's own object store.
     is_bucket: bool,
     pub(super) scratch: PathBuf,
+    /// The threads for short calls to the scratch directory, and to that of the programs.
+    scratch_threads: FileThreads,
     pub(super) programs: PathBuf,
     saved_keys: Arc<[String]>,
     pub(super) codec: Codec,
@@ -180,6 +187,7 @@ impl BackupStore {
             presence: None,
             is_bucket: false,
             scratch: std::env::temp_dir(),
+            scratch_threads: FileThreads::new(SCRATCH_THREADS),
             programs: PathBuf::new(),
             saved_keys: Arc::default(),
             codec: Codec::default(),
@@ -244,10 +252,10 @@ impl BackupStore {
         };
         make_private(path).map_err(|error| unusable(&error))?;
         let local = LocalFileSystem::new_with_prefix(path).map_err(|error| unusable(&error))?;
-        let local = Arc::new(local.with_fsync(true));
+        let local = Volume::new(local.with_fsync(true));
         let root = path.canonicalize().map_err(|error| unusable(&error))?;
         let presence = Some(Arc::new(Presence::new(root, remembered)));
-        Ok(Self { local: Some(Arc::clone(&local)), presence, ..Self::new(local) })
+        Ok(Self { local: Some(local.clone()), presence, ..Self::new(Arc::new(local)) })
     }
 
     /// Keeps all files below a folder of the bucket.

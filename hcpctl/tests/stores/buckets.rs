@@ -140,3 +140,23 @@ async fn a_presigned_url_without_tls_gets_a_warning() {
         assert_eq!(run("export a/b - --presign 1h").contains("HyperShift rejects"), warns);
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_region_comes_from_the_flag_or_else_from_amazons_variables() {
+    let server = S3Server::start().await.unwrap();
+    let (seen, signatures) = std::sync::mpsc::channel();
+    server.harm(move |call| seen.send(call.headers["authorization"].clone()).ok().and(None));
+    for (flag, variable, region) in [
+        ("", "AWS_REGION", "/of-variable/"),
+        ("", "AWS_DEFAULT_REGION", "/of-variable/"),
+        (" --region of-flag", "AWS_REGION", "/of-flag/"),
+    ] {
+        let mut list = hcpctl(&format!("backup list --store s3://backups{flag}"));
+        list.env_remove("AWS_REGION").env(variable, "of-variable");
+        list.env("AWS_ENDPOINT_URL", server.config().endpoint.as_ref().unwrap());
+        list.env("AWS_ACCESS_KEY_ID", S3Server::KEY_ID).env("AWS_CA_BUNDLE", server.ca());
+        list.env("AWS_SECRET_ACCESS_KEY", S3Server::SECRET).output().unwrap();
+        let signature = signatures.try_iter().last().unwrap();
+        assert!(signature.to_str().unwrap().contains(region), "{variable}{flag}");
+    }
+}

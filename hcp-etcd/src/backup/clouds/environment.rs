@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use crate::backup::BackupError;
+
 /// Environment variables. An empty one counts as not set.
 pub(in crate::backup) struct Environment(BTreeMap<String, String>);
 
@@ -22,6 +24,23 @@ impl Environment {
 
     pub(in crate::backup) fn get(&self, name: &str) -> Option<&str> {
         self.0.get(name).map(String::as_str)
+    }
+
+    /// Fails if one of these variables with credentials is set. Call it before you use the identity of the machine.
+    pub(in crate::backup) fn refuse_unused(
+        &self,
+        names: &[&str],
+        remedy: &str,
+    ) -> Result<(), BackupError> {
+        let given: Vec<_> = names.iter().copied().filter(|name| self.get(name).is_some()).collect();
+        if given.is_empty() {
+            return Ok(());
+        }
+        Err(BackupError::Config(format!(
+            "the credentials in {} are incomplete or not supported; {remedy}, or unset them to \
+             use the identity of this machine",
+            given.join(" and ")
+        )))
     }
 
     pub(in crate::backup) fn iter(&self) -> impl Iterator<Item = (&String, &String)> {

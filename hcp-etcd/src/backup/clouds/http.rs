@@ -6,7 +6,6 @@ use std::time::Duration;
 use std::{fmt, io, iter};
 
 use async_trait::async_trait;
-use hcp_core::Reloading;
 use hyper::header::{HeaderValue, USER_AGENT};
 use hyper::{Method, StatusCode, Uri};
 use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
@@ -26,6 +25,7 @@ use tracing::warn;
 
 use super::crypto::HostCrypto;
 use super::environment::Environment;
+use super::followed::Followed;
 use super::progress::{Receiving, Sending, silence, silent};
 use super::proxy::Route;
 use super::retries::Outage;
@@ -42,7 +42,7 @@ const RETRY: HttpErrorKind = HttpErrorKind::Request;
 /// Sends the requests of the store.
 #[derive(Clone)]
 pub(in crate::backup) struct Http {
-    connections: Reloading<Arc<Connections>, BackupError>,
+    connections: Arc<Followed<Arc<Connections>>>,
     route: Route,
     pub(in crate::backup) crypto: Arc<HostCrypto>,
 }
@@ -63,7 +63,7 @@ impl Http {
     ) -> Result<Self, BackupError> {
         let route = Route::of(environment)?;
         let connections = if let Some(tls) = tls {
-            Reloading::fixed(Arc::new(Connections::new(tls.clone(), route.clone())))
+            Followed::fixed(Arc::new(Connections::new(tls.clone(), route.clone())))
         } else {
             let file = bundle.or_else(|| environment.get("SSL_CERT_FILE"));
             let bundle = bundle.map(str::to_owned);
@@ -74,15 +74,15 @@ impl Http {
                     "{problem}, or set `tls` in the backup store's configuration"
                 ))),
             };
-            Reloading::load("the CA of the store", file, load)?
+            Followed::load("the CA of the store", file, load)?
         };
-        let crypto = Arc::new(HostCrypto(Arc::clone(&connections.current().provider)));
-        Ok(Self { connections, route, crypto })
+        let crypto = Arc::new(HostCrypto(Arc::clone(&connections.last().provider)));
+        Ok(Self { connections: Arc::new(connections), route, crypto })
     }
 
     /// Sends a request, and repeats it with more patience if the connection is silent.
     async fn send(&self, request: &HttpRequest) -> Result<HttpResponse, HttpError> {
-        let connections = self.connections.current();
+        let connections = self.connections.current().await;
         let client = || connections.client.lock().unwrap_or_else(PoisonError::into_inner);
         let server = request.uri();
         // A server may need minutes to join the parts of an upload.
@@ -241,7 +241,11 @@ impl HttpService for Http {
             let answer = match self.send(&request).await {
                 // `object_store` would repeat this request for half a minute.
                 Ok(answer) if answer.status() == StatusCode::NOT_IMPLEMENTED => {
-                    let problem = "the server does not implement this request; status code: 501";
+                    let body = answer.into_body().bytes().await.unwrap_or_default();
+                    let problem = format!(
+                        "the server does not implement this request; status code: 501 {}",
+                        String::from_utf8_lossy(&body)
+                    );
                     return Err(HttpError::new_boxed(HttpErrorKind::Unknown, problem.into()));
                 }
                 Ok(answer) if matches!(answer.status().as_u16(), 400 | 409) => {

@@ -8,11 +8,11 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use configparser::ini::Ini;
-use hcp_core::Reloading;
 use object_store::CredentialProvider;
 use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey as Key, AwsCredential};
 
 use super::environment::Environment;
+use super::followed::Followed;
 use crate::backup::BackupError;
 
 const DEFAULT: &str = "default";
@@ -35,7 +35,7 @@ pub(in crate::backup) struct Profile {
 
 /// The access key of a profile. The kubelet replaces its files when their Secret is rotated.
 #[derive(Debug)]
-struct AccessKey(Reloading<Arc<AwsCredential>, BackupError>);
+struct AccessKey(Followed<Arc<AwsCredential>>);
 
 impl Profile {
     /// Reads the named profile, or else that of `AWS_PROFILE`, or else the default one.
@@ -74,7 +74,15 @@ impl Profile {
         self.get("aws_access_key_id").is_some() || self.get("web_identity_token_file").is_some()
     }
 
-    /// Gives the profile's credentials to `builder`. If it has none, the builder asks the container or the machine.
+    /// Returns the error for a profile without credentials, if a variable names their file.
+    pub(in crate::backup) fn without_credentials(&self) -> BackupError {
+        self.location.error(
+            "has no credentials; correct AWS_PROFILE or the file, or unset \
+             AWS_SHARED_CREDENTIALS_FILE to use the role of this machine",
+        )
+    }
+
+    /// Gives the profile's credentials to `builder`, if it has any.
     pub(in crate::backup) fn add_credentials(
         &self,
         builder: AmazonS3Builder,
@@ -99,12 +107,16 @@ impl Profile {
             )));
         }
         if self.get("aws_access_key_id").is_none() && self.get("aws_secret_access_key").is_none() {
-            return Ok(builder);
+            return match (self.get("web_identity_token_file"), self.get("aws_session_token")) {
+                (Some(_), _) => Err(self.location.error("has no role_arn; add it")),
+                (_, Some(_)) => Err(self.location.error("has no aws_access_key_id; add it")),
+                (None, None) => Ok(builder),
+            };
         }
         let location = self.location.clone();
         let files = self.location.config.iter().chain(&self.location.credentials);
         let load = move || location.clone().read()?.access_key().map(Arc::new);
-        let key = Reloading::load("the access key of the AWS profile", files, load)?;
+        let key = Followed::load("the access key of the AWS profile", files, load)?;
         Ok(builder.with_credentials(Arc::new(AccessKey(key))))
     }
 
@@ -172,7 +184,7 @@ impl CredentialProvider for AccessKey {
     type Credential = AwsCredential;
 
     async fn get_credential(&self) -> object_store::Result<Arc<AwsCredential>> {
-        Ok(self.0.current())
+        Ok(self.0.current().await)
     }
 }
 

@@ -9,7 +9,9 @@ use rustls::ClientConfig;
 
 use crate::grpc::Secret;
 
+use super::container::ContainerCredentials;
 use super::environment::Environment;
+use super::followed::TokenExchange;
 use super::http::{Http, check_endpoint};
 use super::profile::Profile;
 use super::retries::quick_retries;
@@ -30,7 +32,7 @@ pub struct S3Config {
     /// The path is also used for a name with a dot, an IP address, and an endpoint from the environment.
     pub path_style: bool,
     /// The id of an access key, and its secret. `None` takes the first of: `AWS_ACCESS_KEY_ID`, an IAM role for the service
-    /// account, the profile, EKS Pod Identity, and the role of the machine.
+    /// account, the profile, the credentials of the container, and the role of the machine.
     pub access_key: Option<(String, Secret)>,
     /// The KMS key with which the server encrypts. `None` uses the setting of the bucket.
     pub kms_key: Option<String>,
@@ -62,7 +64,7 @@ impl S3Config {
         &self,
         environment: &Environment,
     ) -> Result<AmazonS3, BackupError> {
-        let (mut builder, profile) = self.credentials(environment)?;
+        let (mut builder, profile, has_credentials) = self.credentials(environment)?;
         let of_profile = |setting| profile.as_ref()?.get(setting);
         let bundle = environment.get("AWS_CA_BUNDLE").or_else(|| of_profile("ca_bundle"));
         builder = builder.with_bucket_name(&self.bucket).with_region(&self.region);
@@ -106,26 +108,33 @@ impl S3Config {
             _ => builder.with_checksum_algorithm(Checksum::SHA256),
         };
         let http = Http::new(self.tls.as_deref(), bundle, environment)?;
-        builder
+        if let Some(profile) = profile.as_ref().filter(|_| !has_credentials) {
+            builder = without_own_credentials(builder, profile, environment, &http)?;
+        }
+        builder = builder
             .with_virtual_hosted_style_request(!in_path)
             .with_retry(quick_retries())
             .with_crypto_provider(http.crypto.clone())
-            .with_http_connector(http)
-            .build()
-            .map_err(|error| BackupError::Config(error.to_string()))
+            .with_http_connector(http);
+        let build = |builder: AmazonS3Builder| {
+            builder.build().map_err(|error| BackupError::Config(error.to_string()))
+        };
+        if builder.get_config_value(&Key::WebIdentityTokenFile).is_some() {
+            let exchange = TokenExchange::new(build(builder.clone())?.credentials());
+            builder = builder.with_credentials(Arc::new(exchange));
+        }
+        build(builder)
     }
 
-    /// Returns a builder that knows its credentials, and the profile if one was read.
+    /// Returns a builder, the profile if one was read, and `true` if the builder has a key or a web identity.
     fn credentials(
         &self,
         environment: &Environment,
-    ) -> Result<(AmazonS3Builder, Option<Profile>), BackupError> {
+    ) -> Result<(AmazonS3Builder, Option<Profile>, bool), BackupError> {
         let mut builder = AmazonS3Builder::new();
         if let Some((id, secret)) = &self.access_key {
-            return Ok((
-                builder.with_access_key_id(id).with_secret_access_key(secret.reveal()),
-                None,
-            ));
+            builder = builder.with_access_key_id(id).with_secret_access_key(secret.reveal());
+            return Ok((builder, None, true));
         }
         let credentials = [Key::AccessKeyId, Key::SecretAccessKey, Key::WebIdentityTokenFile];
         for (name, value) in environment.iter().filter(|(name, _)| name.starts_with("AWS_")) {
@@ -137,24 +146,17 @@ impl S3Config {
             }
         }
         let profile = Profile::read(self.profile.as_deref(), environment)?;
-        if credentials.iter().all(|key| builder.get_config_value(key).is_none()) {
-            let of_container =
-                [Key::ContainerCredentialsRelativeUri, Key::ContainerCredentialsFullUri];
-            let asks_machine = !profile.has_credentials()
-                && of_container.iter().all(|key| builder.get_config_value(key).is_none());
-            builder = profile.add_credentials(builder)?;
-            let is_disabled = environment
-                .get("AWS_EC2_METADATA_DISABLED")
-                .is_some_and(|value| value.eq_ignore_ascii_case("true"));
-            let is_unsigned =
-                builder.get_config_value(&Key::SkipSignature).is_some_and(|value| value == "true");
-            if asks_machine && is_disabled && !is_unsigned {
-                let problem = "there are no credentials for the S3 backup store, \
-                    and AWS_EC2_METADATA_DISABLED forbids asking the EC2 instance metadata service; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE";
-                return Err(BackupError::Config(problem.to_owned()));
+        let has = |key| builder.get_config_value(&key).is_some();
+        if has(Key::AccessKeyId) || has(Key::SecretAccessKey) {
+            return Ok((builder, Some(profile), true));
+        } else if has(Key::WebIdentityTokenFile) {
+            if !has(Key::RoleArn) {
+                environment.refuse_unused(&["AWS_WEB_IDENTITY_TOKEN_FILE"], "set AWS_ROLE_ARN")?;
             }
+            return Ok((builder, Some(profile), true));
         }
-        Ok((builder, Some(profile)))
+        let has_credentials = profile.has_credentials();
+        Ok((profile.add_credentials(builder)?, Some(profile), has_credentials))
     }
 
     /// Chooses between `HOST/BUCKET` and `BUCKET.HOST`. `style` is the profile's `addressing_style`.
@@ -190,6 +192,42 @@ impl S3Config {
         check_endpoint(&url)?;
         Ok(url)
     }
+}
+
+/// Chooses the container's credentials, or else those of the machine unless the user has meant others.
+fn without_own_credentials(
+    builder: AmazonS3Builder,
+    profile: &Profile,
+    environment: &Environment,
+    http: &Http,
+) -> Result<AmazonS3Builder, BackupError> {
+    if builder.get_config_value(&Key::SkipSignature).is_some_and(|value| value == "true") {
+        return Ok(builder);
+    } else if let Some(container) = ContainerCredentials::of(environment, http)? {
+        return Ok(builder.with_credentials(Arc::new(container)));
+    }
+    let remedy = "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE";
+    let unusable = [
+        "AWS_ACCESS_KEY",
+        "AWS_SECRET_KEY",
+        "AWS_SESSION_TOKEN",
+        "AWS_ROLE_ARN",
+        "AWS_DEFAULT_PROFILE",
+        "AWS_CONTAINER_AUTHORIZATION_TOKEN",
+        "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE",
+    ];
+    environment.refuse_unused(&unusable, remedy)?;
+    if environment.get("AWS_SHARED_CREDENTIALS_FILE").is_some_and(|file| file != "/dev/null") {
+        return Err(profile.without_credentials());
+    }
+    let disabled = environment.get("AWS_EC2_METADATA_DISABLED");
+    if disabled.is_some_and(|value| value.eq_ignore_ascii_case("true")) {
+        return Err(BackupError::Config(format!(
+            "there are no credentials for the S3 backup store, and AWS_EC2_METADATA_DISABLED \
+             forbids asking the EC2 instance metadata service; {remedy}"
+        )));
+    }
+    Ok(builder)
 }
 
 /// Refuses settings that cannot be part of a request. `object_store` would panic at the first one.

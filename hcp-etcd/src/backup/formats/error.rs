@@ -21,6 +21,8 @@ use super::refusal::RestoreRefusal;
 // `BackupError::Store` cannot get another field, so the end of its reason has the kind of failure.
 pub(in crate::backup) const DENIED: &str = " (access denied)";
 pub(in crate::backup) const LASTING: &str = " (a retry cannot help)";
+pub(in crate::backup) const LOCKED: &str = " (locked by a retention policy)";
+pub(in crate::backup) const UNSUPPORTED: &str = " (not supported by the server)";
 /// The reason why a listed segment cannot be read.
 pub(in crate::backup) const MERGED: &str =
     "the file is gone, probably because the continuous backup has merged it with other files";
@@ -283,6 +285,11 @@ impl From<RestoreRefusal> for BackupError {
 fn store_remedy(action: &str, reason: &str) -> &'static str {
     if reason == MERGED {
         "try again"
+    } else if reason.ends_with(LOCKED) {
+        "keep backups and recorded changes for longer than the bucket locks them, or shorten its \
+         retention policy"
+    } else if reason.ends_with(UNSUPPORTED) {
+        "omit the setting that needs this, such as a KMS key, or configure the server for it"
     } else if reason.ends_with(DENIED) && reason.contains("LocalFileSystem") {
         "check the owner and mode of the backup store's directory"
     } else if reason.ends_with(LASTING) && reason.contains("(os error ") {
@@ -320,11 +327,18 @@ impl BackupError {
         }
     }
 
+    /// Returns `true` if a bucket lets nobody replace or delete an object until it is old enough.
+    pub(in crate::backup) fn is_locked(&self) -> bool {
+        matches!(self, Self::Store { reason, .. } if reason.ends_with(LOCKED))
+    }
+
     /// Returns `true` if the same call can succeed later.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         match self {
-            Self::Store { reason, .. } => !reason.ends_with(DENIED) && !reason.ends_with(LASTING),
+            Self::Store { reason, .. } => {
+                ![DENIED, LASTING, LOCKED, UNSUPPORTED].iter().any(|kind| reason.ends_with(kind))
+            }
             Self::Snapshot(error) => error.kind != ApiErrorKind::Fatal && !error.is_forbidden(),
             Self::Untrusted { reason, .. } => can_pass(reason),
             Self::Restore(error) => error.is_retryable(),
@@ -363,7 +377,7 @@ impl BackupError {
     pub fn is_fatal(&self) -> bool {
         match self {
             Self::Config(_) | Self::Unprotected(_) | Self::NameInUse { .. } => true,
-            Self::Store { .. } => !self.is_retryable(),
+            Self::Store { .. } => !self.is_retryable() && !self.is_locked(),
             Self::Untrusted { reason, .. } => is_shut_out(reason),
             Self::File { source, .. } => matches!(
                 source.kind(),

@@ -1,5 +1,7 @@
 //! [`Run`]: the record of a restore. It says where the branch of the restored cluster comes from.
 
+use std::time::Duration;
+
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
@@ -9,7 +11,11 @@ use super::refusal::RestoreRefusal;
 use super::settings::members_checksum;
 use crate::snapshot::restore::{BUMP, first_revision, time_of_revision, token_of};
 use crate::snapshot::{Sha256Digest, raised_revision};
+use crate::time::after;
 use crate::topology::{EtcdUrl, MemberName};
+
+/// The time for which a restore counts as under way.
+const UNDER_WAY: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// The decisions of a restore, which each later process must repeat. Both journals store this.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -175,4 +181,8 @@ impl SharedRun {
     pub(in crate::backup) fn has_quorum(&self) -> bool {
         self.done.len() >= crate::quorum::quorum_size(self.run.members.len())
     }
+}
+
+pub(in crate::backup) fn is_under_way(began: Timestamp, now: Timestamp) -> bool {
+    now < after(began, UNDER_WAY)
 }

@@ -40,7 +40,7 @@ impl BackupStore {
     /// # Errors
     /// [`BackupError`] with the request that has failed.
     pub async fn try_out(&self) -> Result<StoreTrial, BackupError> {
-        self.prepare_directory(TRIAL)?;
+        self.prepare_directory(TRIAL).await?;
         let path = directory(TRIAL).join(new_file(SystemClock.now()));
         let trying = async {
             self.put_file("first".into(), Encoding::default(), &path).await?;

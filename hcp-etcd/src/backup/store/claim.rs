@@ -41,7 +41,7 @@ impl Claimant {
         cluster: &str,
         slot: Timestamp,
     ) -> Result<Option<Path>, BackupError> {
-        store.prepare_directory(cluster)?;
+        store.prepare_directory(cluster).await?;
         let path = directory(cluster).join(format!("{}.claim", stem(slot)));
         // The answer may be lost, so the object itself shows who was first.
         let created = store.create(&path, self.name.clone().into()).await;
@@ -59,7 +59,11 @@ impl Claimant {
             return Ok(None);
         }
         warn!(cluster, %renewed, "another replica's lock on this backup has expired, so this replica tries to take the backup");
-        store.delete_object(&path).await?;
+        match store.delete_object(&path).await {
+            // Nobody can take over this claim, and the backup must not wait for that.
+            Err(error) if error.is_locked() || error.is_forbidden() => return Ok(Some(path)),
+            deleted => deleted?,
+        }
         Ok(store.create(&path, self.name.clone().into()).await?.then_some(path))
     }
 

@@ -6,6 +6,7 @@ use object_store::path::Path;
 use serde::{Deserialize, Serialize};
 
 use super::remembered::RememberedStore;
+use crate::backup::clouds::environment::Environment;
 use crate::backup::{BackupError, BackupStore, S3Config};
 
 /// The place of backups. It has no secrets: credentials come from the environment, as for the cloud's own tools.
@@ -21,7 +22,7 @@ pub struct StoreConfig {
     /// The URL of another server than the cloud's own. For S3, the bucket then goes into the path, as `MinIO` and Ceph need it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub endpoint: Option<String>,
-    /// The region of an S3 bucket. It is required, unless there is an endpoint.
+    /// The region of an S3 bucket. Default: `AWS_REGION` or `AWS_DEFAULT_REGION`. With an endpoint, none is required.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub region: Option<String>,
     /// The KMS key with which S3 encrypts.
@@ -188,10 +189,13 @@ impl StoreConfig {
     }
 
     fn s3(&self, bucket: &str) -> Result<BackupStore, BackupError> {
-        let region = self.region.as_deref().or_else(|| self.endpoint.as_ref().map(|_| "us-east-1"));
+        let environment = Environment::of_process();
+        let of_variable = ["AWS_REGION", "AWS_DEFAULT_REGION"].map(|name| environment.get(name));
+        let region = self.region.as_deref().or_else(|| of_variable.into_iter().flatten().next());
+        let region = region.or_else(|| self.endpoint.as_ref().map(|_| "us-east-1"));
         let mut config = S3Config::new(
             bucket,
-            region.ok_or_else(|| refused("name the region of the S3 bucket"))?,
+            region.ok_or_else(|| refused("name the region of the S3 bucket, or set AWS_REGION"))?,
         );
         config.endpoint.clone_from(&self.endpoint);
         config.path_style = self.endpoint.is_some();

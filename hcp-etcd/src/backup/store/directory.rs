@@ -12,6 +12,7 @@ use rustix::fs::{Mode, OFlags};
 use super::BackupStore;
 use super::objects::failed;
 use crate::backup::BackupError;
+use crate::backup::clouds::file_threads::FILE_PATIENCE;
 use crate::backup::formats::error::unusable_file;
 use crate::backup::formats::manifest::{directory, stem_of};
 
@@ -25,37 +26,73 @@ const SET_GROUP: u32 = 0o2000;
 
 impl BackupStore {
     /// Creates the directory of a cluster, and closes it to other users. A file gets its mode only when it is complete.
-    pub(super) fn prepare_directory(&self, cluster: &str) -> Result<(), BackupError> {
-        let Some(local) = &self.local else { return Ok(()) };
-        self.mark_directory()?;
+    pub(super) async fn prepare_directory(&self, cluster: &str) -> Result<(), BackupError> {
+        self.mark_directory().await?;
         let path = directory(cluster);
-        let own = local.path_to_filesystem(&path).map_err(|e| failed("write", &path, &e))?;
-        let levels: Vec<_> = own.ancestors().take(path.parts().count()).collect();
-        let created = levels.into_iter().rev().try_for_each(create);
-        created.and_then(|()| close(&own)).map_err(unusable_file(&own))
+        let depth = path.parts().count();
+        let prepare = move |own: &FilePath| {
+            let levels: Vec<_> = own.ancestors().take(depth).collect();
+            let created = levels.into_iter().rev().try_for_each(create);
+            created.and_then(|()| close(own)).map_err(unusable_file(own))
+        };
+        self.with_file("write", &path, prepare).await?.unwrap_or(Ok(()))
     }
 
     /// Gives a new file of a directory store its owner and its mode.
-    pub(super) fn restrict(&self, file: &Path) {
-        if let Some(Ok(file)) = self.local.as_ref().map(|local| local.path_to_filesystem(file)) {
-            restrict(&file);
-        }
+    pub(super) async fn restrict(&self, file: &Path) -> Result<(), BackupError> {
+        self.with_file("write", file, restrict).await.map(drop)
     }
 
     /// Removes unfinished files of killed processes from a directory. The store does not list them.
-    pub(super) fn remove_unfinished(&self, cluster: &str, age: Duration) {
-        let Some(local) = &self.local else { return };
-        let directory = local.path_to_filesystem(&directory(cluster));
-        let entries = directory.map(fs::read_dir).into_iter().flatten().flatten();
-        for entry in entries.flatten() {
-            let modified = entry.metadata().and_then(|metadata| metadata.modified());
-            let is_old = modified.is_ok_and(|at| at.elapsed().is_ok_and(|elapsed| elapsed > age));
-            let name = entry.file_name();
-            let name = name.to_str().and_then(|name| name.split_once('#'));
-            if is_old && name.is_some_and(|(name, _)| stem_of(&Path::from(name)).is_some()) {
-                // A file that stays only costs space.
-                let _ = fs::remove_file(entry.path());
-            }
+    pub(super) async fn remove_unfinished(
+        &self,
+        cluster: &str,
+        age: Duration,
+    ) -> Result<(), BackupError> {
+        let remove = move |own: &FilePath| remove_unfinished(own, age);
+        self.with_file("list", &directory(cluster), remove).await.map(drop)
+    }
+
+    /// Runs blocking work on a file of a directory store. Returns `None` for any other store.
+    pub(super) async fn with_file<T: Send + 'static>(
+        &self,
+        action: &'static str,
+        path: &Path,
+        work: impl FnOnce(&FilePath) -> T + Send + 'static,
+    ) -> Result<Option<T>, BackupError> {
+        let Some(volume) = &self.local else { return Ok(None) };
+        let file = volume.files.path_to_filesystem(path).map_err(|e| failed(action, path, &e))?;
+        self.on_volume(action, path.as_ref(), move || work(&file)).await
+    }
+
+    /// Runs blocking work if the store is a directory. A hung mount is an error of the store.
+    pub(super) async fn on_volume<T: Send + 'static>(
+        &self,
+        action: &'static str,
+        object: &str,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<Option<T>, BackupError> {
+        let Some(volume) = &self.local else { return Ok(None) };
+        let done = volume.threads.run(FILE_PATIENCE, work).await;
+        done.map(Some).map_err(|error| BackupError::Store {
+            action,
+            object: object.to_owned(),
+            reason: error.to_string(),
+        })
+    }
+}
+
+fn remove_unfinished(directory: &FilePath, age: Duration) {
+    for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
+        let name = entry.file_name();
+        let name = name.to_str().and_then(|name| name.split_once('#'));
+        if name.is_none_or(|(name, _)| stem_of(&Path::from(name)).is_none()) {
+            continue;
+        }
+        let modified = entry.metadata().and_then(|metadata| metadata.modified());
+        if modified.is_ok_and(|at| at.elapsed().is_ok_and(|elapsed| elapsed > age)) {
+            // A file that stays only costs space.
+            let _ = fs::remove_file(entry.path());
         }
     }
 }

@@ -21,7 +21,7 @@ use crate::health::Alarm;
 use crate::snapshot::{RestoreError, RestoreMember, inspect};
 
 use crate::backup::formats::error::NO_ETCD;
-use crate::backup::{Backup, BackupError, BackupStore, Scratch};
+use crate::backup::{Backup, BackupError, BackupStore};
 
 /// The member's peer URL. No process listens there, not even a real etcd of this machine.
 const PEER: &str = "http://localhost:1";
@@ -71,7 +71,7 @@ impl BackupStore {
     /// temporary etcd has the original cluster's storage quota, if the backup records the quota.
     ///
     /// The temporary etcd listens on a socket in a private directory, so nobody else can connect.
-    /// The etcd stops when the future is dropped or your program ends: see [`Scratch`].
+    /// The etcd stops when the future is dropped or your program ends: see [`Scratch`](crate::backup::Scratch).
     ///
     /// # Errors
     /// [`BackupError::Drill`] if etcd does not start with the backup, has other contents, or
@@ -79,7 +79,7 @@ impl BackupStore {
     pub async fn drill(&self, backup: &Backup) -> Result<Drill, BackupError> {
         Box::pin(self.warn_if_unprotected(&backup.cluster)).await;
         let began = Instant::now();
-        let scratch = self.scratch()?;
+        let scratch = self.new_scratch().await?;
         if SocketAddr::from_pathname(scratch.path().join(SOCKET)).is_err() {
             return Err(BackupError::Config(format!(
                 "the path of the scratch directory {} is too long for the Unix socket of the test \
@@ -96,7 +96,10 @@ impl BackupStore {
             |problem| BackupError::Drill { backup: backup.manifest_path().to_string(), problem };
         let quota = backup.source().quota.unwrap_or(backup.size + HEADROOM);
         let program = self.programs.join("etcd");
-        let mut server = Server::start(&program, &scratch, quota).map_err(|error| {
+        let (own, group) = (program.clone(), scratch.process_group());
+        let start = move |directory: &Path| Ok(Server::start(&own, directory, group, quota));
+        let started = self.with_local_path(scratch.path(), start).await?;
+        let mut server = started.map_err(|error| {
             let program = program.display();
             failed(format!("{program}: {error}; {NO_ETCD}"))
         })?;
@@ -140,11 +143,10 @@ impl BackupStore {
 }
 
 impl Server {
-    fn start(program: &Path, scratch: &Scratch, quota: u64) -> io::Result<Self> {
-        let directory = scratch.path();
+    fn start(program: &Path, directory: &Path, group: Option<i32>, quota: u64) -> io::Result<Self> {
         let log = File::create(directory.join("log"))?;
         let mut command = Command::new(program);
-        if let Some(group) = scratch.process_group() {
+        if let Some(group) = group {
             command.process_group(group);
         }
         // etcd reads settings from these variables, and they may be those of a real member.
@@ -190,7 +192,8 @@ impl Server {
                 Err(late) => late.to_string(),
             };
             if let Ok(Some(status)) = self.0.try_wait() {
-                let log = std::fs::read_to_string(directory.join("log")).unwrap_or_default();
+                let log =
+                    tokio::fs::read_to_string(directory.join("log")).await.unwrap_or_default();
                 return Err(format!("etcd ended with {status}: {}", cause(&log)));
             }
             if Instant::now() > deadline {

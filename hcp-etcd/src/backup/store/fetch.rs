@@ -113,11 +113,12 @@ impl BackupStore {
             _ => Path::new("."),
         };
         // The file gets its name when it is complete.
-        let scratch = Scratch::create(directory)?;
+        let scratch = self.with_local_path(directory, Scratch::create).await?;
         let new =
             TempPath::try_from_path(self.fetch_into(&scratch, backup).await?).map_err(&failed)?;
         File::open(&new).await.map_err(&failed)?.sync_all().await.map_err(&failed)?;
-        new.persist_noclobber(file).map_err(|error| failed(error.error))
+        let persist = move |file: &Path| new.persist_noclobber(file).map_err(|e| failed(e.error));
+        self.with_local_path(file, persist).await
     }
 
     /// Downloads and verifies a backup, and indexes the etcd keys that begin with `prefix`. The
@@ -174,7 +175,7 @@ impl BackupStore {
         let file = snapshot.path.clone();
         let members = members.to_vec();
         let options = RestoreOptions {
-            etcdutl: self.etcdutl(),
+            etcdutl: self.etcdutl().await,
             process_group: scratch.process_group(),
             ..RestoreOptions::default()
         };
@@ -189,10 +190,10 @@ impl BackupStore {
     }
 
     /// Returns the value for [`RestoreOptions::etcdutl`]. A directory of programs may have only the etcd for drills.
-    pub(in crate::backup) fn etcdutl(&self) -> PathBuf {
-        Some(self.programs.join(ON_PATH))
-            .filter(|named| named.exists())
-            .unwrap_or_else(|| ON_PATH.into())
+    pub(in crate::backup) async fn etcdutl(&self) -> PathBuf {
+        let named = self.programs.join(ON_PATH);
+        let exists = self.with_local_path(&named, |named| Ok(named.exists())).await;
+        if exists.is_ok_and(|exists| exists) { named } else { ON_PATH.into() }
     }
 
     /// Returns a presigned download URL for a backup. Anybody who knows the URL can download the

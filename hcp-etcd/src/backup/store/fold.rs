@@ -21,7 +21,6 @@ use crate::backup::history::catalog::{BackupCatalog, EMPTY};
 use crate::backup::history::census::may_be_mass_deletion;
 use crate::backup::history::restore_point::RestoreTarget;
 use crate::backup::history::survey::{Reference, Survey};
-use crate::backup::store::scratch::unnamed_file;
 use crate::backup::store::segment::Segment;
 use crate::backup::{
     Backup, BackupError, Folded, Imported, ImportedKind, MassDeletion, Moment, UnprovedSeam,
@@ -295,10 +294,10 @@ impl BackupStore {
         base: &Backup,
         chain: &Chain,
     ) -> Result<Option<Fold>, BackupError> {
-        let copy = unnamed_file(&self.scratch)?;
+        let copy = self.unnamed_file().await?;
         let content = copy.try_clone().map_err(unusable_file(&self.scratch))?;
         self.copy_to_file(base, content.into(), &self.scratch).await?;
-        let fold = Fold::new(copy, base.size, unnamed_file(&self.scratch)?);
+        let fold = Fold::new(copy, base.size, self.unnamed_file().await?);
         let folder = chain.id.directory(&base.cluster);
         let recorded = match self.revisions_up_to(&folder, chain, base.revision).await {
             Err(error @ BackupError::Store { .. }) => return Err(error),
@@ -401,7 +400,7 @@ impl Progress {
         old_values: OldValues,
         scratch: &std::path::Path,
     ) -> Result<(Backup, Verified), BackupError> {
-        let mut file = unnamed_file(scratch)?;
+        let mut file = super::scratch::unnamed_file(scratch)?;
         let name = PathBuf::from(format!("the point-in-time backup built from {}", base.path()));
         let mass_deletion = self.mass_deletion(base, &name)?.map(Box::new);
         let compaction = (old_values == OldValues::Dropped).then_some(self.target);

@@ -16,7 +16,6 @@ use crate::backup::formats::manifest::{LOCAL_FILE, PLAIN_FORMAT, check_name, new
 use crate::backup::formats::pipe::copy_with_crc;
 use crate::backup::formats::unpack::{Failure, Input, Output, unpack};
 use crate::backup::history::survey::Reference;
-use crate::backup::store::scratch::unnamed_file;
 use crate::backup::store::source::{CLUSTER_VERSION, openshift_id_in};
 use crate::backup::{
     Archive, Backup, BackupError, ImportOptions, ImportProblem, Imported, ImportedKind,
@@ -149,7 +148,7 @@ impl BackupStore {
         open: impl FnOnce() -> Result<Input, Failure> + Send + 'static,
         options: &ImportOptions,
     ) -> Result<(Backup, Verified), BackupError> {
-        let (file, scratch) = (unnamed_file(&self.scratch)?, self.scratch.clone());
+        let (file, scratch) = (self.unnamed_file().await?, self.scratch.clone());
         let (cluster, path, options) = (cluster.to_owned(), name.to_owned(), options.clone());
         let examining = spawn_blocking(move || {
             let output = Output { file: &file, limit: options.size_limit, scratch: &scratch };

@@ -7,10 +7,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use futures_util::stream::{self, BoxStream, StreamExt as _};
 use hyper::body::Bytes;
+use rustix::fs::fstatvfs;
 use tokio::task::spawn_blocking;
 
 use super::BackupStore;
-use super::scratch::unnamed_file;
 use crate::backup::formats::error::unusable_file;
 use crate::backup::formats::pipe::PIECE;
 use crate::backup::{Backup, BackupError};
@@ -21,12 +21,9 @@ use crate::snapshot::Sha256Digest;
 pub(super) struct KeptSnapshot(Mutex<Option<(Sha256Digest, Arc<File>)>>);
 
 impl KeptSnapshot {
-    /// Keeps the verified file, unless its disk lacks room for one more snapshot. Other work, such
-    /// as a backup of the old data, may need that room.
-    fn offer(&self, backup: &Backup, file: &File) {
-        let file = file.try_clone().ok().filter(|file| has_room(file, backup.size));
+    fn set(&self, backup: &Backup, file: Option<Arc<File>>) {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner) =
-            file.map(|file| (backup.sha256, Arc::new(file)));
+            file.map(|file| (backup.sha256, file));
     }
 
     pub(super) fn file_of(&self, backup: &Backup) -> Option<Arc<File>> {
@@ -44,13 +41,15 @@ impl BackupStore {
 
     /// Downloads and verifies a snapshot, into a file without a name.
     pub(super) async fn download_unnamed(&self, backup: &Backup) -> Result<File, BackupError> {
-        let file = unnamed_file(&self.scratch)?;
+        let file = self.unnamed_file().await?;
         let content = file.try_clone().map_err(unusable_file(&self.scratch))?;
         self.copy_to_file(backup, content.into(), &self.scratch).await?;
         // A local fold is on this disk already.
         let is_stored = self.unstored_snapshot(backup).is_none();
         if let Some(kept) = self.kept.as_ref().filter(|_| is_stored) {
-            kept.offer(backup, &file);
+            let copy = Arc::new(file.try_clone().map_err(unusable_file(&self.scratch))?);
+            // Other work, such as a backup of the old data, may need room for one more snapshot.
+            kept.set(backup, self.has_room(&copy, backup.size).await?.then_some(copy));
         }
         Ok(file)
     }
@@ -64,18 +63,20 @@ impl BackupStore {
     ) -> Result<Option<Arc<File>>, BackupError> {
         let kept = self.kept.as_ref().and_then(|kept| kept.file_of(backup));
         if let Some(file) = kept.or_else(|| self.unstored_snapshot(backup)) {
-            return Ok(has_room(&file, backup.size).then_some(file));
+            return Ok(self.has_room(&file, backup.size).await?.then_some(file));
         }
-        if !has_room(&unnamed_file(&self.scratch)?, backup.size.saturating_mul(2)) {
+        let probe = Arc::new(self.unnamed_file().await?);
+        if !self.has_room(&probe, backup.size.saturating_mul(2)).await? {
             return Ok(None);
         }
         Ok(Some(Arc::new(self.download_unnamed(backup).await?)))
     }
-}
 
-fn has_room(file: &File, bytes: u64) -> bool {
-    rustix::fs::fstatvfs(file)
-        .is_ok_and(|disk| disk.f_bavail.saturating_mul(disk.f_frsize) >= bytes)
+    async fn has_room(&self, file: &Arc<File>, bytes: u64) -> Result<bool, BackupError> {
+        let file = Arc::clone(file);
+        let disk = self.with_local_path(&self.scratch, move |_| Ok(fstatvfs(&*file))).await?;
+        Ok(disk.is_ok_and(|disk| disk.f_bavail.saturating_mul(disk.f_frsize) >= bytes))
+    }
 }
 
 /// Reads a file in pieces. Several readers share the file, so none may move its position.

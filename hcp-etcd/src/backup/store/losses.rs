@@ -6,7 +6,7 @@ use serde::de::DeserializeOwned;
 use tracing::warn;
 
 use super::BackupStore;
-use super::objects::entry_of;
+use super::records::last_edition;
 use crate::backup::formats::copies::ChosenClusters;
 use crate::backup::formats::loss::Acceptance;
 use crate::backup::formats::manifest::directory;
@@ -55,7 +55,7 @@ impl BackupStore {
             Ok(chosen) => Ok(chosen.unwrap_or_default()),
             Err(error) if error.is_retryable() => Err(error),
             Err(_) => {
-                let unreadable = Some(path.to_string());
+                let unreadable = last_edition(&path, files).map(ToString::to_string);
                 Ok(ChosenClusters { unreadable, ..ChosenClusters::default() })
             }
         }
@@ -75,9 +75,7 @@ impl BackupStore {
         path: &Path,
         files: &[ObjectMeta],
     ) -> Result<Option<T>, BackupError> {
-        if entry_of(path, files).is_none() {
-            return Ok(None);
-        }
+        let Some(path) = last_edition(path, files) else { return Ok(None) };
         let read = self.record(path, files).await;
         read.inspect_err(|error| {
             warn!(%error, "the file in the backup store that records which data you \

@@ -13,14 +13,41 @@ use object_store::path::Path;
 use object_store::{Error, ObjectMeta, ObjectStoreExt, PutMode, PutPayload};
 
 use super::BackupStore;
-use crate::backup::formats::error::{DENIED, LASTING};
+use crate::backup::clouds::file_threads::no_answer;
+use crate::backup::formats::error::{DENIED, LASTING, LOCKED, UNSUPPORTED};
 use crate::backup::formats::manifest::{directory, stem};
 use crate::backup::{Backup, BackupError};
 
 /// The greatest length of a manifest in bytes. The rest of a longer file is not read.
 const MANIFEST: usize = 1 << 20;
 /// The time limit for a request, with its retries.
-const PATIENCE: Duration = Duration::from_secs(5 * 60);
+pub(super) const PATIENCE: Duration = Duration::from_secs(5 * 60);
+/// The words with which Google, Azure, `MinIO` and Amazon refuse to change a locked object.
+const LOCKS: [&str; 7] = [
+    "RetentionPolicyNotMet",
+    "ObjectUnderActiveHold",
+    "BlobImmutableDueTo",
+    "blob is immutable",
+    "WORM protected",
+    "protected by object lock",
+    "subject to bucket's retention policy",
+];
+
+/// The error for one key of a bulk deletion. The request itself has the status 200.
+struct KeyFailure<'a> {
+    key: &'a str,
+    code: &'a str,
+    message: &'a str,
+}
+
+impl<'a> KeyFailure<'a> {
+    /// `object_store` has these parts only in the text of its error.
+    fn parse(text: &'a str) -> Option<Self> {
+        let (key, rest) = text.split_once(" request failed for key ")?.1.split_once(": ")?;
+        let (message, code) = rest.strip_suffix(')')?.rsplit_once(" (code: ")?;
+        Some(Self { key, code, message })
+    }
+}
 
 impl BackupStore {
     /// Writes the manifest. The backup exists from then on.
@@ -85,7 +112,7 @@ impl BackupStore {
         path: &Path,
         content: PutPayload,
     ) -> Result<bool, BackupError> {
-        self.mark_directory()?;
+        self.mark_directory().await?;
         let creating = async {
             if !self.lacks_conditions.load(Ordering::Relaxed) {
                 match self.objects.put_opts(path, content.clone(), PutMode::Create.into()).await {
@@ -106,7 +133,8 @@ impl BackupStore {
                 found => found.map(|_| false),
             }
         };
-        self.ask("write", path, creating).await.inspect(|_| self.restrict(path))
+        let is_new = self.ask("write", path, creating).await?;
+        self.restrict(path).await.map(|()| is_new)
     }
 
     /// Reads a manifest, or returns `None` if it was deleted meanwhile.
@@ -167,10 +195,13 @@ impl BackupStore {
 
     /// Lists the files of a cluster, in the order that [`entry_of`] needs.
     pub(super) async fn files(&self, cluster: &str) -> Result<Vec<ObjectMeta>, BackupError> {
+        self.files_in(&directory(cluster)).await
+    }
+
+    pub(super) async fn files_in(&self, directory: &Path) -> Result<Vec<ObjectMeta>, BackupError> {
         self.check_present().await?;
-        let directory = directory(cluster);
-        let listing = self.objects.list_with_delimiter(Some(&directory));
-        let mut files = self.ask("list", &directory, listing).await?.objects;
+        let listing = self.objects.list_with_delimiter(Some(directory));
+        let mut files = self.ask("list", directory, listing).await?.objects;
         files.sort_unstable_by(|a, b| a.location.cmp(&b.location));
         Ok(files)
     }
@@ -193,7 +224,7 @@ impl BackupStore {
     pub(in crate::backup) async fn delete_object(&self, path: &Path) -> Result<(), BackupError> {
         let deleting = async {
             match self.objects.delete(path).await {
-                Err(Error::NotFound { .. }) => Ok(()),
+                Err(error) if is_missing(&error) => Ok(()),
                 deleted => deleted,
             }
         };
@@ -205,7 +236,7 @@ impl BackupStore {
         let Some(first) = paths.first().cloned() else { return Ok(()) };
         let deleted = self.objects.delete_stream(stream::iter(paths).map(Ok).boxed());
         let mut deleted =
-            deleted.filter(|next| ready(!matches!(next, Err(Error::NotFound { .. })))).boxed();
+            deleted.filter(|next| ready(!next.as_ref().is_err_and(is_missing))).boxed();
         while self.ask("delete", &first, deleted.try_next()).await?.is_some() {}
         Ok(())
     }
@@ -216,10 +247,9 @@ impl BackupStore {
         path: &Path,
         content: Vec<u8>,
     ) -> Result<(), BackupError> {
-        self.mark_directory()?;
+        self.mark_directory().await?;
         self.ask("write", path, self.objects.put(path, content.into())).await?;
-        self.restrict(path);
-        Ok(())
+        self.restrict(path).await
     }
 
     pub(super) async fn ask<T>(
@@ -228,14 +258,20 @@ impl BackupStore {
         object: &Path,
         request: impl Future<Output = object_store::Result<T>>,
     ) -> Result<T, BackupError> {
-        let answer = tokio::time::timeout(PATIENCE, request).await;
-        let late = |_| BackupError::Store {
-            action,
-            object: object.to_string(),
-            reason: format!("no answer within {PATIENCE:?}"),
-        };
-        answer.map_err(late)?.map_err(|error| failed(action, object, &error))
+        ask_within(PATIENCE, action, object, request).await
     }
+}
+
+pub(super) async fn ask_within<T>(
+    patience: Duration,
+    action: &'static str,
+    object: &Path,
+    request: impl Future<Output = object_store::Result<T>>,
+) -> Result<T, BackupError> {
+    let answer = tokio::time::timeout(patience, request).await;
+    let late =
+        |_| BackupError::Store { action, object: object.to_string(), reason: no_answer(patience) };
+    answer.map_err(late)?.map_err(|error| failed(action, object, &error))
 }
 
 /// Finds a file in the result of [`BackupStore::files`].
@@ -248,9 +284,13 @@ pub(super) fn written_at(object: &ObjectMeta) -> Timestamp {
 }
 
 pub(super) fn failed(action: &'static str, object: &Path, error: &Error) -> BackupError {
-    let reason =
-        reason(&redact::text(&error.to_string())).replace(char::is_control, " ") + verdict(error);
-    BackupError::Store { action, object: object.to_string(), reason }
+    let text = error.to_string();
+    let (object, answer) = match KeyFailure::parse(&text) {
+        Some(KeyFailure { key, code, message }) => (key, format!("{code}: {message}")),
+        None => (object.as_ref(), text.clone()),
+    };
+    let reason = reason(&redact::text(&answer)).replace(char::is_control, " ") + verdict(error);
+    BackupError::Store { action, object: object.replace(char::is_control, " "), reason }
 }
 
 /// Returns `true` if the store cannot write conditionally. Linux refuses a hard link on FAT as it refuses access.
@@ -269,7 +309,24 @@ fn io_kind(error: &Error) -> Option<io::ErrorKind> {
 
 /// Returns the HTTP status of a failure, which `object_store` has only in the text.
 fn status_of(error: &Error) -> Option<u16> {
-    error.to_string().split_once("status code: ")?.1.get(..3)?.parse().ok()
+    let text = error.to_string();
+    match KeyFailure::parse(&text).map(|failure| failure.code) {
+        // Azure gives a status for each key.
+        Some(code) if code.starts_with(char::is_numeric) => code.parse().ok(),
+        Some("NoSuchKey") => Some(404),
+        Some("AccessDenied" | "AllAccessDisabled") => Some(403),
+        Some("RequestTimeout" | "OperationAborted") => Some(408),
+        Some("InternalError" | "ServiceUnavailable" | "XMinioServerNotInitialized") => Some(503),
+        Some(code) if code.starts_with("SlowDown") => Some(503),
+        Some(_) => Some(400),
+        None => text.split_once("status code: ")?.1.get(..3)?.parse().ok(),
+    }
+}
+
+/// Returns `true` if a deletion has found no object.
+fn is_missing(error: &Error) -> bool {
+    matches!(error, Error::NotFound { .. })
+        || KeyFailure::parse(&error.to_string()).is_some_and(|failure| failure.code == "NoSuchKey")
 }
 
 /// Returns the words for a failure that does not pass by itself.
@@ -279,6 +336,8 @@ fn verdict(error: &Error) -> &'static str {
     match (error, status_of(error)) {
         // Ceph and MinIO report a full bucket with 403 and 400. Pruning frees space.
         _ if text.contains("QuotaExceeded<") => "",
+        _ if LOCKS.iter().any(|words| text.contains(words)) => LOCKED,
+        (_, Some(501)) => UNSUPPORTED,
         (Error::PermissionDenied { .. }, _) | (_, Some(403)) => DENIED,
         _ if kind == Some(io::ErrorKind::PermissionDenied) => DENIED,
         // Another attempt would get the same certificate.
@@ -325,6 +384,13 @@ mod tests {
             ("non-2xx status code: 400 Bad Request", false),
             ("non-2xx status code: 403 Forbidden", false),
             ("invalid peer certificate: UnknownIssuer", false),
+            ("status code: 501", false),
+            ("DeleteObjects request failed for key a: Access Denied. (code: AccessDenied)", false),
+            ("DeleteObjects request failed for key a: No. (code: MethodNotAllowed)", false),
+            ("DeleteObjects request failed for key a: Try again. (code: InternalError)", true),
+            ("DeleteObjects request failed for key a: Slow down. (code: SlowDownWrite)", true),
+            ("Bulk delete request failed for key a: Forbidden (code: 403)", false),
+            ("Bulk delete request failed for key a: Server Busy (code: 503)", true),
         ] {
             let error = Error::Generic { store: "S3", source: answer.into() };
             let error = failed("list", &Path::from("prod"), &error);
@@ -340,11 +406,36 @@ mod tests {
             ("write", "status code: 403 <Code>QuotaExceeded</Code>", "and has free space"),
             ("write", "status code: 403 Forbidden", "have permission for this request"),
             ("list", "invalid peer certificate: UnknownIssuer", "credentials and CA certificate"),
+            (
+                "write",
+                "status code: 501 <Code>NotImplemented</Code>",
+                "configure the server for it",
+            ),
+            ("delete", "a request failed for key a: No (code: AccessDenied)", "for this request"),
+            ("delete", "status code: 403 <Code>RetentionPolicyNotMet</Code>", "retention policy"),
+            ("write", "status code: 409 <Code>BlobImmutableDueToPolicy</Code>", "retention policy"),
+            (
+                "delete",
+                "Bulk delete request failed for key a: This operation is not permitted as the blob \
+                 is immutable due to a policy. (code: 409)",
+                "retention policy",
+            ),
         ] {
             let error = Error::Generic { store: "S3", source: answer.into() };
             let message = failed(action, &Path::from("prod"), &error).to_string();
             assert!(message.ends_with(remedy), "{message}");
         }
+    }
+
+    #[test]
+    fn the_error_of_a_bulk_deletion_names_its_own_key_and_cause() {
+        let error = |code| Error::Generic {
+            store: "S3",
+            source: format!("DeleteObjects request failed for key a/2: No. (code: {code})").into(),
+        };
+        let message = failed("delete", &Path::from("a/1"), &error("AccessDenied")).to_string();
+        assert!(message.starts_with("cannot delete a/2: AccessDenied: No."), "{message}");
+        assert!(is_missing(&error("NoSuchKey")) && !is_missing(&error("AccessDenied")));
     }
 
     #[test]

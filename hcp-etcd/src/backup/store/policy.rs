@@ -68,7 +68,7 @@ impl BackupStore {
     /// Returns the store with which data of this cluster may be written.
     pub(in crate::backup) async fn writer(&self, cluster: &str) -> Result<Self, BackupError> {
         let writer = Box::pin(self.checked_writer(cluster)).await?;
-        self.mark_directory()?;
+        self.mark_directory().await?;
         if self.policy.requires_encryption && !self.has_rule().await? {
             self.create(&Path::from(RULE), EXPLANATION.into()).await?;
         }
@@ -133,9 +133,8 @@ impl BackupStore {
         match self.small(&rule).await {
             // Another user may own the file.
             Err(error) if error.is_forbidden() => {
-                let file =
-                    self.local.as_ref().and_then(|local| local.path_to_filesystem(&rule).ok());
-                file.and_then(|file| file.try_exists().ok()).ok_or(error)
+                let exists = self.with_file("read", &rule, std::path::Path::try_exists).await?;
+                exists.and_then(Result::ok).ok_or(error)
             }
             read => Ok(read?.is_some()),
         }

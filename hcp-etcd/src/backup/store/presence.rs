@@ -143,14 +143,62 @@ impl BackupStore {
     /// check by itself, so only a readiness probe needs to call it. Sends no request to a bucket.
     ///
     /// # Errors
-    /// [`BackupError::StoreGone`] until the directory is back.
+    /// [`BackupError::StoreGone`] until the directory is back, and [`BackupError::Store`] if its
+    /// file system does not answer within a minute.
     pub async fn check_present(&self) -> Result<(), BackupError> {
-        let Some(presence) = self.presence.as_ref().map(Arc::clone) else { return Ok(()) };
-        self.blocking(move || presence.checked().map(drop)).await
+        self.with_presence(|presence| presence.checked().map(drop)).await
     }
 
     /// Precedes each write. Fails if the store is gone, and gives a new store its marker.
-    pub(super) fn mark_directory(&self) -> Result<(), BackupError> {
-        self.presence.as_ref().map_or(Ok(()), |presence| presence.mark())
+    pub(super) async fn mark_directory(&self) -> Result<(), BackupError> {
+        self.with_presence(Presence::mark).await
+    }
+
+    async fn with_presence(
+        &self,
+        work: fn(&Presence) -> Result<(), BackupError>,
+    ) -> Result<(), BackupError> {
+        let Some(presence) = self.presence.as_ref().map(Arc::clone) else { return Ok(()) };
+        let root = presence.root.display().to_string();
+        self.on_volume("reach", &root, move || work(&presence)).await?.unwrap_or(Ok(()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::mpsc::channel;
+    use std::thread;
+
+    use futures_util::future::join_all;
+    use tokio::time::advance;
+
+    use super::*;
+    use crate::backup::clouds::file_threads::FILE_PATIENCE;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_hung_directory_is_a_timeout_and_blocks_no_task() {
+        let directory = tempfile::tempdir().unwrap();
+        let store = BackupStore::directory(directory.path()).unwrap();
+        let presence = Arc::clone(store.presence.as_ref().unwrap());
+        let [(hangs, is_hanging), (mount, is_mounted)] = [(); 2].map(|()| channel());
+        let first_call = thread::spawn(move || {
+            let _state = presence.state.lock().unwrap();
+            hangs.send(()).unwrap();
+            is_mounted.recv().unwrap();
+        });
+        is_hanging.recv().unwrap();
+
+        // These calls are more than the runtime has threads.
+        for _ in 0..20 {
+            let calls = join_all((0..30).map(|_| store.prepare_directory("main")));
+            for result in tokio::join!(biased; calls, advance(FILE_PATIENCE)).0 {
+                let error = result.unwrap_err();
+                assert!(matches!(error, BackupError::Store { .. }) && error.is_retryable());
+            }
+        }
+        store.blocking(|| Ok(())).await.unwrap();
+        mount.send(()).unwrap();
+        first_call.join().unwrap();
+        store.prepare_directory("main").await.unwrap();
     }
 }

@@ -252,8 +252,7 @@ impl BackupStore {
                 }
             }
         }
-        self.remove_unfinished(cluster, LEFT_OVER);
-        Ok(())
+        self.remove_unfinished(cluster, LEFT_OVER).await
     }
 
     /// Returns the expired backups of one cluster, if the newest backup of the same history is good.

@@ -7,7 +7,7 @@ use object_store::path::Path;
 use tracing::warn;
 
 use super::BackupStore;
-use super::objects::entry_of;
+use super::records::last_edition;
 use crate::backup::BackupError;
 use crate::backup::formats::manifest::directory;
 use crate::backup::formats::run::{DataPlace, Run, SharedRun};
@@ -65,16 +65,14 @@ impl BackupStore {
         let mut done = Vec::new();
         let mut places = Vec::new();
         for (member, _) in &run.members {
-            let path = mark_path(cluster, number, member);
-            if entry_of(&path, files).is_some()
-                && self.record::<Timestamp>(&path, files).await? == Some(run.began)
+            if let Some(path) = last_edition(&mark_path(cluster, number, member), files)
+                && self.record::<Timestamp>(path, files).await? == Some(run.began)
             {
                 done.push(member.clone());
             }
-            let path = place_path(cluster, number, member);
-            if entry_of(&path, files).is_some() {
+            if let Some(path) = last_edition(&place_path(cluster, number, member), files) {
                 // The restore counts without its places, as one of version 0.1.4 does.
-                match self.record::<DataPlace>(&path, files).await {
+                match self.record::<DataPlace>(path, files).await {
                     Ok(place) => places.extend(place),
                     Err(error) if error.is_retryable() => return Err(error),
                     Err(error) => ignore(&error),
@@ -144,15 +142,15 @@ impl BackupStore {
         Ok(())
     }
 
-    /// Stores a run under this number, and returns the run of the host that was first.
-    pub(in crate::backup) async fn begin_restore(
+    /// Stores a run under this number unless there is one, and returns the stored run.
+    pub(super) async fn begin_restore(
         &self,
         cluster: &str,
         number: u32,
         run: &Run,
     ) -> Result<Run, BackupError> {
         self.signatures.check_writable()?;
-        self.prepare_directory(cluster)?;
+        self.prepare_directory(cluster).await?;
         self.create_record(&run_path(cluster, number), run).await
     }
 
@@ -200,7 +198,7 @@ fn ignore(error: &BackupError) {
         continues as if that restore had not happened");
 }
 
-fn run_path(cluster: &str, number: u32) -> Path {
+pub(super) fn run_path(cluster: &str, number: u32) -> Path {
     directory(cluster).join(format!("{number:06}.restore"))
 }
 

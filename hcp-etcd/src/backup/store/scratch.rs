@@ -8,7 +8,9 @@ use std::time::Duration;
 use tempfile::TempDir;
 use tracing::warn;
 
+use super::BackupStore;
 use super::janitor::Janitor;
+use crate::backup::clouds::file_threads::FILE_PATIENCE;
 use crate::backup::formats::error::{BackupError, unusable_file};
 
 /// The beginning of the names of directories for temporary files. Old ones are removed, so no person may choose such a name.
@@ -56,6 +58,28 @@ impl Scratch {
     #[must_use]
     pub fn path(&self) -> &Path {
         self.directory.path()
+    }
+}
+
+impl BackupStore {
+    /// Does the same as [`scratch`](Self::scratch), and does not block.
+    pub(crate) async fn new_scratch(&self) -> Result<Scratch, BackupError> {
+        self.with_local_path(&self.scratch, Scratch::create).await
+    }
+
+    pub(super) async fn unnamed_file(&self) -> Result<fs::File, BackupError> {
+        self.with_local_path(&self.scratch, unnamed_file).await
+    }
+
+    /// Runs a few blocking calls on a path outside the store.
+    pub(super) async fn with_local_path<T: Send + 'static>(
+        &self,
+        path: &Path,
+        work: impl FnOnce(&Path) -> Result<T, BackupError> + Send + 'static,
+    ) -> Result<T, BackupError> {
+        let own = path.to_owned();
+        let done = self.scratch_threads.run(FILE_PATIENCE, move || work(&own)).await;
+        done.map_err(unusable_file(path))?
     }
 }
 

@@ -9,7 +9,7 @@ use object_store::{Error, ObjectMeta, ObjectStoreExt as _, PutPayload};
 use tracing::warn;
 
 use super::list::{Found, orphan_snapshots};
-use super::objects::entry_of;
+use super::records::last_edition;
 use super::{BackupStore, READERS};
 use crate::backup::formats::batch::Batch;
 use crate::backup::formats::chain::{Chain, ChainId, SegmentFile, chains_of};
@@ -192,9 +192,8 @@ impl BackupStore {
         catalog.restores = Box::pin(self.finished_restores(cluster, files)).await?;
         catalog.chosen = self.chosen_clusters(cluster, files).await?;
         catalog.orphan_snapshots = orphan_snapshots(files);
-        let path = LastProof::path(cluster);
-        if entry_of(&path, files).is_some() {
-            match self.record(&path, files).await {
+        if let Some(path) = last_edition(&LastProof::path(cluster), files) {
+            match self.record(path, files).await {
                 Ok(proof) => catalog.last_proof = proof,
                 Err(error) if error.is_retryable() => return Err(error),
                 // The span then ends with its last segment.
@@ -265,13 +264,34 @@ impl BackupStore {
     }
 
     /// Writes a file, and reads it back. Another recorder may have written the same revisions under this name.
-    pub(in crate::backup) async fn put_segment(&self, sealed: &Sealed) -> Result<(), BackupError> {
+    pub(in crate::backup) async fn put_segment(
+        &self,
+        sealed: &Sealed,
+    ) -> Result<Path, BackupError> {
         let Sealed { folder, file, content } = sealed;
         let path = folder.clone().join(file.name());
-        self.prepare_directory(folder.as_ref())?;
+        self.prepare_directory(folder.as_ref()).await?;
         self.create(&path, content.clone()).await?;
-        self.keep_segment(path, self.checked_segments(folder, file).await?.0);
-        Ok(())
+        self.keep_segment(path.clone(), self.checked_segments(folder, file).await?.0);
+        Ok(path)
+    }
+
+    /// Returns `true` if the store is a directory, and this file is unknown or missing.
+    pub(in crate::backup) async fn may_lack(
+        &self,
+        file: Option<&Path>,
+    ) -> Result<bool, BackupError> {
+        self.check_present().await?;
+        let Some(file) = file.filter(|_| self.local.is_some()) else {
+            return Ok(self.local.is_some());
+        };
+        let looking = async {
+            match self.objects.head(file).await {
+                Err(Error::NotFound { .. }) => Ok(true),
+                found => found.map(|_| false),
+            }
+        };
+        self.ask("read", file, looking).await
     }
 
     /// Returns the header of the last segment in a file.

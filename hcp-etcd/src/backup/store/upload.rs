@@ -2,6 +2,7 @@
 
 use std::fs::File;
 use std::io::{Cursor, Read};
+use std::time::Duration;
 
 use jiff::Timestamp;
 use object_store::path::Path;
@@ -18,7 +19,7 @@ use crate::clock::{Clock, SystemClock};
 use crate::snapshot::Sha256Digest;
 use crate::time::after;
 
-use super::objects::failed;
+use super::objects::{PATIENCE, ask_within};
 use super::{BackupStore, LEFT_OVER};
 
 /// The number of bytes in one request. S3 accepts 10,000 such parts.
@@ -69,7 +70,7 @@ impl BackupStore {
         file: &str,
         content: impl Read + Send + 'static,
     ) -> Result<Sent, BackupError> {
-        self.prepare_directory(cluster)?;
+        self.prepare_directory(cluster).await?;
         let encoding = self.codec.for_snapshots();
         let path = directory(cluster).join(format!("{file}{}", encoding.extensions()));
         Box::pin(self.send_file(content, encoding, path)).await
@@ -154,7 +155,7 @@ impl BackupStore {
         encoding: Encoding,
         path: Path,
     ) -> Result<Sent, BackupError> {
-        self.mark_directory()?;
+        self.mark_directory().await?;
         let began = SystemClock.now();
         let upload = self.ask("write", &path, self.objects.put_multipart(&path)).await?;
         let mut upload = WriteMultipart::new_with_chunk_size(upload, PART);
@@ -166,11 +167,22 @@ impl BackupStore {
                 return Err(error);
             }
         };
-        // The last parts may take any time, as long as they make progress.
-        let failure = upload.finish().await.err().map(|error| failed("write", &path, &error));
-        self.restrict(&path);
+        let failure = self.await_upload(&path, stored.size, upload.finish()).await.err();
+        self.restrict(&path).await?;
         let sha256 = (!encoding.is_plain()).then(|| stored.sha256());
         Ok(Sent { path, encoding, began, crc, size: stored.size, sha256, failure })
+    }
+
+    /// Awaits a step of an upload, after which a directory may have to sync `unsynced` bytes. For a
+    /// bucket, the step may take any time, as long as it makes progress.
+    async fn await_upload<T>(
+        &self,
+        path: &Path,
+        unsynced: u64,
+        step: impl Future<Output = object_store::Result<T>>,
+    ) -> Result<T, BackupError> {
+        let limit = self.local.as_ref().map(|_| PATIENCE + Duration::from_secs(unsynced >> 20));
+        ask_within(limit.unwrap_or(Duration::MAX), "write", path, step).await
     }
 
     /// Compares the stored file with what was sent. `plain` is the digest of its content.
@@ -196,7 +208,7 @@ impl BackupStore {
         let encoder = spawn_blocking(move || codec.encode(&wanted, content, output));
         let mut stored = Tally::default();
         while let Some(piece) = pieces.recv().await {
-            upload.wait_for_capacity(PARTS).await.map_err(|error| failed("write", to, &error))?;
+            self.await_upload(to, 0, upload.wait_for_capacity(PARTS)).await?;
             if encoding.is_plain() {
                 stored.size += piece.len() as u64;
             } else {

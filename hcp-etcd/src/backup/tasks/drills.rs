@@ -106,7 +106,7 @@ impl Drills {
 
     /// Shows the result of an earlier process. Returns `true` if no drill is due.
     async fn recall(&self) -> bool {
-        let stored = self.store.record(&self.path(), &[]).await.unwrap_or_else(|error| {
+        let stored = self.store.last_record(&self.path()).await.unwrap_or_else(|error| {
             warn!(cluster = self.cluster, %error, "the result of the last drill (test restore) is \
                 unknown; no action is needed, because the next drill records a new result");
             None

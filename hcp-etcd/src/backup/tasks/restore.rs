@@ -166,7 +166,7 @@ impl Source {
                 Box::pin(store.choose(cluster, &DataChoice::Backup(run.backup.clone()))).await?
             }
         };
-        let scratch = store.scratch()?;
+        let scratch = store.new_scratch().await?;
         let snapshot = store.fetch_verified(&scratch, &backup).await?;
         match earlier.filter(|run| run.sha256 != snapshot.sha256) {
             Some(run) => Err(RestoreRefusal::DataChanged { began: run.began }.into()),

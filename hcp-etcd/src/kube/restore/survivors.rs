@@ -130,7 +130,7 @@ pub(super) async fn download(
     member: &MemberName,
     id: ClusterId,
 ) -> Result<(Scratch, PathBuf), SetRestoreError> {
-    let scratch = store.scratch()?;
+    let scratch = store.new_scratch().await?;
     let client = etcd.client().map_err(KubeError::from)?;
     let file = scratch.path().join("survivor.db");
     Box::pin(client.snapshot(member, id, &file)).await.map_err(BackupError::from)?;

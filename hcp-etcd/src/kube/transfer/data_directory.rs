@@ -86,7 +86,7 @@ impl DataDirectory {
         name: PathBuf,
         contents: Option<SnapshotContents>,
     ) -> Result<Option<Self>, BackupError> {
-        let directory = Self { cluster, scratch: store.scratch()? };
+        let directory = Self { cluster, scratch: store.new_scratch().await? };
         let writing = move || {
             let failed = |source| BackupError::File { path: name.clone(), source };
             let length = file.metadata().map_err(failed)?.len();

@@ -46,7 +46,7 @@ impl Protector {
         let Some(minor) = minor.filter(|minor| *minor >= OLDEST_MINOR) else {
             return Some(Obstacle::Unsupported(version));
         };
-        let program = self.store.etcdutl();
+        let program = self.store.etcdutl().await;
         let is_needed = minor > NEWEST_MINOR || program.as_os_str() != ON_PATH;
         // The restore of a StatefulSet runs the program in the image of etcd.
         if !is_needed || !matches!(self.target, Target::Endpoints(..)) {

@@ -28,7 +28,7 @@ impl BackupStore {
         backup: &Backup,
         members: &[RestoreMember],
     ) -> Result<Restored, BackupError> {
-        let restored = self.restore_through(&self.scratch()?, backup, members).await?;
+        let restored = self.restore_through(&self.new_scratch().await?, backup, members).await?;
         if !backup.is_local_file()
             && let Err(error) =
                 Box::pin(self.record_unless_rehearsed(backup, members, &restored)).await

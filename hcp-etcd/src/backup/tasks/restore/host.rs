@@ -141,13 +141,7 @@ impl HostRestore {
                 new_run(&request, &host, &source, unrecorded, review.highest_revision()).await?
             }
         };
-        if run.members.iter().all(|(name, _)| *name != host.member) {
-            return Err(RestoreRefusal::UnknownMember {
-                member: host.member,
-                members: run.initial_cluster(),
-            }
-            .into());
-        }
+        check_is_member(&run, &host.member)?;
         let is_shared = host.run.is_none() && !request.is_copy && !source.backup.is_local_file();
         let is_restored = held_of(&run) != RestoredData::Absent;
         // A majority may have started before the last host joins.
@@ -189,7 +183,7 @@ impl HostRestore {
             is_restored,
         };
         if !is_restored {
-            let (members, options) = plan.arguments();
+            let (members, options) = plan.arguments().await;
             let snapshot = plan.source.snapshot.clone();
             store.blocking(move || Ok(check(&snapshot, &members, &options)?)).await?;
         }
@@ -275,7 +269,7 @@ impl HostRestore {
         })
     }
 
-    /// Takes over the run of the host that was first. Returns the reason if the store cannot tell.
+    /// Takes over the run on which the hosts agree. Returns the reason if the store cannot tell.
     async fn agree(&mut self) -> Result<Option<String>, BackupError> {
         let Some(number) = self.number else {
             let why = if self.is_copy {
@@ -287,7 +281,7 @@ impl HostRestore {
             };
             return Ok(Some(why.to_owned()));
         };
-        match self.store.begin_restore(&self.request.cluster, number, &self.run).await {
+        match self.store.agree_on_restore(&self.request.cluster, number, &self.run).await {
             Ok(first) if (first.sha256, &first.members) != (self.run.sha256, &self.run.members) => {
                 Err(first.other_request().into())
             }
@@ -302,14 +296,14 @@ impl HostRestore {
     }
 
     async fn replace_data(&self) -> Result<Vec<PathBuf>, BackupError> {
-        let (members, options) = self.arguments();
+        let (members, options) = self.arguments().await;
         let snapshot = self.source.snapshot.clone();
         self.store
             .blocking(move || Ok(restore_verified(snapshot, &members, &options)?.old_data))
             .await
     }
 
-    fn arguments(&self) -> (Vec<RestoreMember>, RestoreOptions) {
+    async fn arguments(&self) -> (Vec<RestoreMember>, RestoreOptions) {
         let Self { host, source, run, .. } = self;
         let member = |(name, peer_url): &(MemberName, EtcdUrl)| RestoreMember {
             name: name.clone(),
@@ -318,7 +312,7 @@ impl HostRestore {
         };
         let members: Vec<_> = run.members.iter().map(member).collect();
         let options = RestoreOptions {
-            etcdutl: self.store.etcdutl(),
+            etcdutl: self.store.etcdutl().await,
             only: Some(host.member.clone()),
             began: Some(run.began),
             owner: host.owner,
@@ -374,4 +368,11 @@ impl fmt::Display for HostRestore {
             the same WAL directory."
         })
     }
+}
+
+fn check_is_member(run: &Run, member: &MemberName) -> Result<(), RestoreRefusal> {
+    if run.members.iter().any(|(name, _)| name == member) {
+        return Ok(());
+    }
+    Err(RestoreRefusal::UnknownMember { member: member.clone(), members: run.initial_cluster() })
 }

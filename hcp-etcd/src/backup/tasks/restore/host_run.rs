@@ -4,10 +4,10 @@ use jiff::Timestamp;
 use tokio::task::spawn_blocking;
 
 use super::data_dir::{HostOptions, OwnRestore};
-use super::joining::{Facts, RestoredData, is_under_way};
+use super::joining::{Facts, RestoredData};
 use super::{RestoreRequest, Run, Source};
 use crate::address::answers;
-use crate::backup::formats::run::SharedRun;
+use crate::backup::formats::run::{SharedRun, is_under_way};
 use crate::backup::{BackupError, BackupStore, RestoreRefusal};
 use crate::clock::{Clock as _, SystemClock};
 use crate::snapshot::RestoreError;

@@ -1,16 +1,10 @@
 //! Decides whether a host joins the last restore in the store, or begins another one. Pure.
 
-use std::time::Duration;
-
 use jiff::Timestamp;
 
 use super::RestoreRefusal;
-use crate::backup::formats::run::SharedRun;
-use crate::time::after;
+use crate::backup::formats::run::{SharedRun, is_under_way};
 use crate::topology::MemberName;
-
-/// The time for which a restore counts as under way.
-const UNDER_WAY: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// The state of the data that a restore has given to a member.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -52,10 +46,6 @@ impl Facts {
     }
 }
 
-pub(in crate::backup) fn is_under_way(began: Timestamp, now: Timestamp) -> bool {
-    now < after(began, UNDER_WAY)
-}
-
 impl SharedRun {
     pub(in crate::backup) fn missing(&self) -> Vec<MemberName> {
         let names = self.run.members.iter().map(|(name, _)| name);
@@ -89,8 +79,11 @@ impl SharedRun {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use super::*;
     use crate::backup::formats::run::Run;
+    use crate::time::after;
 
     /// The frozen record of format 1.
     const RECORD: &str = include_str!("../../../../tests/data/released/000001.restore");

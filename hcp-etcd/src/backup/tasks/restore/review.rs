@@ -1,7 +1,6 @@
 //! [`Review`]: compares the data of a restore with the later data in the store and on the members.
 
 use std::fmt;
-use std::fs::File;
 use std::path::Path;
 
 use serde::Serialize;
@@ -164,7 +163,7 @@ impl<'a> Review<'a> {
     }
 
     async fn status_of_import(&mut self, import: &Backup) -> Result<SurvivorStatus, BackupError> {
-        let scratch = self.store.scratch()?;
+        let scratch = self.store.new_scratch().await?;
         let file = self.store.fetch_into(&scratch, import).await?;
         self.survivor_status(&file).await
     }
@@ -193,7 +192,11 @@ impl<'a> Review<'a> {
         database: &Path,
         references: Vec<Reference>,
     ) -> Result<Surveyed, BackupError> {
-        let file = File::open(database).map_err(unusable_file(database))?;
+        let file = tokio::fs::File::open(database)
+            .await
+            .map_err(unusable_file(database))?
+            .into_std()
+            .await;
         self.store.survey(file, database.to_owned(), references).await
     }
 }

@@ -240,3 +240,62 @@ async fn the_machine_is_not_asked_for_credentials_if_that_is_disabled() {
     user.write("credentials", "[default]\nGOOD");
     user.check(&disabled, "works").await;
 }
+
+/// Serves the server's access key to each request that has the token `abc`.
+async fn serve_container_credentials(listener: TcpListener) {
+    let (id, secret) = (S3Server::KEY_ID, S3Server::SECRET);
+    let key = format!(
+        r#"{{"AccessKeyId":"{id}","SecretAccessKey":"{secret}","Expiration":"2999-01-01T00:00:00Z"}}"#
+    );
+    loop {
+        let (mut client, mut head) =
+            (BufReader::new(listener.accept().await.unwrap().0), String::new());
+        while client.read_line(&mut head).await.unwrap() > 2 {}
+        let status =
+            if head.contains("authorization: abc\r\n") { "200 OK" } else { "403 Forbidden" };
+        let answer = format!("HTTP/1.1 {status}\r\nconnection: close\r\n\r\n{key}");
+        client.write_all(answer.as_bytes()).await.unwrap();
+    }
+}
+
+#[tokio::test]
+async fn the_credentials_of_a_container_are_used_with_a_token_in_a_variable_or_a_file() {
+    const TOKEN: &str = "AWS_CONTAINER_AUTHORIZATION_TOKEN";
+    const FILE: &str = "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE";
+    let (user, listener) = (User::new().await, TcpListener::bind("127.0.0.1:0").await.unwrap());
+    let url = format!("http://{}/credentials", listener.local_addr().unwrap());
+    let (line, lines) = (user.write("line", "abc\n"), user.write("lines", "hunter2\nabc\n"));
+    let checks = async {
+        for (token, expected) in [
+            ((TOKEN, "abc"), "works"),
+            ((FILE, &*line), "works"),
+            ((FILE, &*lines), "write it as one line"),
+            ((TOKEN, "hunter2"), "the container's credentials: status code: 403"),
+        ] {
+            user.check(&[("AWS_CONTAINER_CREDENTIALS_FULL_URI", &url), token], expected).await;
+        }
+    };
+    tokio::select! {
+        () = serve_container_credentials(listener) => unreachable!("the agent never ends"),
+        () = checks => {}
+    }
+}
+
+#[tokio::test]
+async fn incomplete_credentials_are_not_replaced_by_those_of_the_machine() {
+    let user = User::new().await;
+    for (credentials, variable, expected) in [
+        ("", "AWS_WEB_IDENTITY_TOKEN_FILE", "set AWS_ROLE_ARN"),
+        ("", "AWS_ROLE_ARN", "in AWS_ROLE_ARN are incomplete"),
+        ("", "AWS_SECRET_KEY", "in AWS_SECRET_KEY are incomplete"),
+        ("", "AWS_CONTAINER_AUTHORIZATION_TOKEN", "are incomplete"),
+        ("[default]\nweb_identity_token_file = token", "OTHER", "has no role_arn"),
+        ("[default]\nGOOD", "AWS_ROLE_ARN", "works"),
+    ] {
+        user.write("credentials", credentials);
+        user.check(&[(variable, "hunter2")], expected).await;
+    }
+    let file = user.write("other", "[prod]\nGOOD");
+    user.check(&[("AWS_SHARED_CREDENTIALS_FILE", &file)], "has no credentials").await;
+    user.check(&[("AWS_SHARED_CREDENTIALS_FILE", &file), ("AWS_PROFILE", "prod")], "works").await;
+}

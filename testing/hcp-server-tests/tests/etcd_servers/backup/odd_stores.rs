@@ -36,6 +36,8 @@ enum Oddity {
     ListsLate,
     /// The marker of a deleted object counts for `If-None-Match`, as with `NooBaa`.
     KeepsDeleteMarkers,
+    /// No object can be replaced or deleted, as under a retention policy of Google.
+    Immutable,
 }
 
 #[derive(Debug)]
@@ -57,6 +59,11 @@ fn failure(kind: io::ErrorKind) -> Error {
     Error::Generic { store: "odd", source: Box::new(io::Error::from(kind)) }
 }
 
+fn locked(at: &Path) -> Error {
+    let source = "status code: 403 Forbidden: <Code>RetentionPolicyNotMet</Code>".into();
+    Error::PermissionDenied { path: at.to_string(), source }
+}
+
 #[async_trait::async_trait]
 impl ObjectStore for Odd {
     async fn put_opts(&self, at: &Path, content: PutPayload, how: PutOptions) -> Result<PutResult> {
@@ -64,6 +71,9 @@ impl ObjectStore for Odd {
             (Oddity::NoHardLinks, PutMode::Create) => Err(failure(io::ErrorKind::PermissionDenied)),
             (Oddity::KeepsDeleteMarkers, PutMode::Create) if at.extension() == Some("claim") => {
                 Err(Error::AlreadyExists { path: at.to_string(), source: "a delete marker".into() })
+            }
+            (Oddity::Immutable, PutMode::Overwrite) if self.objects.head(at).await.is_ok() => {
+                Err(locked(at))
             }
             (Oddity::IgnoresIfNoneMatch, _) => self.objects.put(at, content).await,
             _ => self.objects.put_opts(at, content, how).await,
@@ -95,6 +105,9 @@ impl ObjectStore for Odd {
         all: BoxStream<'static, Result<Path>>,
     ) -> BoxStream<'static, Result<Path>> {
         self.deletions.fetch_add(1, Ordering::SeqCst);
+        if self.oddity == Oddity::Immutable {
+            return Box::pin(futures_util::StreamExt::map(all, |at| Err(locked(&at?))));
+        }
         self.objects.delete_stream(all)
     }
 
@@ -266,4 +279,32 @@ async fn a_server_may_lack_conditional_writes_or_ask_for_a_request_again() {
         let backup = import(&store).await;
         assert_eq!(store.listing(PROD).await.unwrap().backups, [backup], "{code}");
     }
+}
+
+#[tokio::test]
+async fn an_immutable_bucket_keeps_each_decision_and_a_deletion_names_its_policy() {
+    let ((_cluster, client), (odd, store)) = (single().await, odd(Oddity::Immutable));
+    let backup = store.take(PROD, &client).await.unwrap();
+    for _ in 0..3 {
+        store.accept_loss(PROD).await.unwrap();
+        store.accept_branch(&backup).await.unwrap();
+    }
+    for record in ["acceptance", "branch"] {
+        odd.head(&format!("{PROD}/last.{record}.edition-2").into()).await.unwrap();
+    }
+    let error = store.delete(&backup).await.unwrap_err();
+    assert!(error.to_string().ends_with("shorten its retention policy"), "{error}");
+    assert!(!error.is_retryable() && !error.is_fatal() && !error.is_forbidden());
+}
+
+#[tokio::test]
+async fn a_request_that_the_server_does_not_implement_is_not_blamed_on_its_space() {
+    let server = S3Server::start().await.unwrap();
+    server.harm(|call| {
+        call.query.contains("uploads").then_some(Before(Harm::S3(501, "NotImplemented")))
+    });
+    let error = server.store().try_out().await.unwrap_err();
+    let text = error.to_string();
+    assert!(text.contains("NotImplemented") && text.contains("KMS key"), "{text}");
+    assert!(error.is_fatal());
 }
