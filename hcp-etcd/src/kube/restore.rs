@@ -55,7 +55,7 @@ use crate::clock::{Clock as _, SystemClock};
 use crate::diagnosis::Diagnosis;
 use crate::kube::transfer::data_directory::DataDirectory;
 use crate::recovery::RecoveryError;
-use crate::snapshot::restore::is_revision_of_copy;
+use crate::snapshot::copy_mark::is_revision_of_copy;
 use crate::topology::MemberName;
 
 /// The plan for a `StatefulSet` like those of Kamaji and vcluster. `Display` shows it.

@@ -21,6 +21,7 @@ mod bucket;
 mod builder;
 mod compare;
 mod contents;
+pub(crate) mod copy_mark;
 pub(crate) mod data_dir;
 mod digest;
 mod error;

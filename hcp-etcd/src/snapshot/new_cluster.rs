@@ -49,7 +49,7 @@ impl NewCluster {
     /// `revision` is the raised revision. Only members with the same token form a cluster.
     pub(crate) fn new(members: &[(MemberName, EtcdUrl)], token: &str, revision: u64) -> Self {
         let member = |(name, url): &(MemberName, EtcdUrl)| Member {
-            id: id_of(format!("{url}{token}").as_bytes()),
+            id: member_id(&url.to_string(), token),
             peer_urls: [url.to_string()],
             name: name.clone(),
         };
@@ -83,6 +83,11 @@ impl Member {
         // Numbers and strings always have a JSON form.
         serde_json::to_vec(self).unwrap_or_default()
     }
+}
+
+/// Returns the id that a member with this peer URL gets in a new cluster.
+pub(super) fn member_id(peer_url: &str, token: &str) -> u64 {
+    id_of(format!("{peer_url}{token}").as_bytes())
 }
 
 /// etcd derives its ids with SHA-1. They protect nothing.

@@ -16,6 +16,7 @@ use jiff::Timestamp;
 pub(crate) use self::checks::check;
 use self::goal::Goal;
 use super::alarms::alarms;
+use super::copy_mark::{revision_of_copy, token_of_copy};
 use super::data_dir::{MEMBER, OLD, PREPARED, free_old_name};
 use super::restore_error::{RestoreError, failed};
 use super::restore_member::RestoreMember;
@@ -33,9 +34,6 @@ use super::{VerifiedSnapshot, verify};
 pub(crate) const BUMP: u64 = 1_000_000_000;
 /// More writes in a millisecond than any etcd has on average.
 const WRITES: u64 = 2;
-/// The last three digits of the revision at which a copy starts. Every writer of a data directory can
-/// set a revision, and each snapshot of the copy has it. Any other restore starts at an even revision.
-const COPY_ENDING: u64 = 999;
 /// A revision that each of our restores exceeds, and no etcd reaches by writes.
 #[cfg(feature = "backup")]
 pub(crate) const FIRST_REVISION_BY_TIME: u64 = 1000 * BUMP;
@@ -150,14 +148,7 @@ pub(crate) fn time_of_revision(revision: u64) -> Option<Timestamp> {
 /// Does the same as [`raised_revision`], and gives a copy its mark.
 pub(crate) fn first_revision(latest: u64, began: Timestamp, is_copy: bool) -> u64 {
     let raised = raised_revision(latest, began);
-    // The revision of a copy is rounded down, so that any later restore has a higher revision.
-    if is_copy { raised - raised % 1000 - (1000 - COPY_ENDING) } else { raised }
-}
-
-/// Returns `true` if [`first_revision`] has chosen this revision for a copy.
-#[cfg(feature = "backup")]
-pub(crate) const fn is_revision_of_copy(revision: u64) -> bool {
-    revision % 1000 == COPY_ENDING && revision > FIRST_REVISION_BY_TIME
+    if is_copy { revision_of_copy(raised) } else { raised }
 }
 
 /// Returns `true` if the numbers of two states suggest a restore between them. Each state has its
@@ -170,7 +161,7 @@ pub(crate) fn is_restored(
     revision >= BUMP && revision.checked_sub(old).is_some_and(|raise| id != old_id || raise >= BUMP)
 }
 
-/// Returns the text in the [`MARK`] of a restore. It is also the token of the new cluster.
+/// Returns the text in the [`MARK`] of a restore. It is also the token of the new cluster, unless that is a copy.
 pub(crate) fn token_of(
     run: &dyn fmt::Display,
     snapshot: &super::Sha256Digest,
@@ -239,6 +230,8 @@ pub(crate) fn restore_verified(
     // Version 0.1.5 keeps the alarms. A member that it restores would refuse the writes that the
     // other members apply, so that member must not join.
     let of_cluster = if has_alarms { format!("{token}-disarmed") } else { token.clone() };
+    let of_cluster =
+        if options.is_copy { token_of_copy(revision, &of_cluster) } else { of_cluster };
     let mut goal = Goal {
         snapshot,
         members,

@@ -7,7 +7,7 @@ use crate::backup::formats::ancestry::{Ancestry, Cause, Continuity, Evidence, Fo
 use crate::backup::formats::copies::{CopyPair, CopyReason};
 use crate::backup::formats::run::Run;
 use crate::backup::{Backup, Loss, MassDeletion};
-use crate::snapshot::restore::{FIRST_REVISION_BY_TIME, is_revision_of_copy};
+use crate::snapshot::restore::FIRST_REVISION_BY_TIME;
 
 /// The indexes of the references.
 const PREVIOUS: usize = 0;
@@ -101,10 +101,7 @@ impl Past {
         new.copy_reason = self.copy_reason;
         // A copy that is refreshed in its place, under a name of its own, is an ordinary restore.
         let is_in_place = new.members().is_some() && new.members() == previous.members();
-        if self.is_first_of_cluster
-            && !is_in_place
-            && surveyed.last_raise.is_some_and(is_revision_of_copy)
-        {
+        if self.is_first_of_cluster && !is_in_place && surveyed.is_marked_as_copy {
             pairs.push(CopyPair { is_declared: true, ..CopyPair::between(previous, new) });
             new.copy_reason = Some(CopyReason::Declared);
         } else if !is_in_place && self.outlived_restore.is_some_and(|first| new.revision >= first) {

@@ -7,6 +7,8 @@ use crate::backup::Backup;
 use crate::backup::formats::ancestry::{Continuity, Evidence};
 use crate::backup::formats::sample::Sample;
 use crate::backup::formats::trail::Mark;
+use crate::snapshot::SnapshotMember;
+use crate::snapshot::copy_mark::is_marked_as_copy;
 use crate::snapshot::rows::Row;
 
 /// All that is known of an earlier state without a private key.
@@ -39,6 +41,8 @@ pub(in crate::backup) struct Surveyed {
     pub(in crate::backup) last_write: u64,
     /// The revision to which the last restore has raised the database. That row outlasts compactions.
     pub(super) last_raise: Option<u64>,
+    /// `true` if that restore has marked the etcd as a copy. Only [`with_members`](Self::with_members) can tell.
+    pub(in crate::backup) is_marked_as_copy: bool,
     pub(super) before_deletion: Option<KeyCount>,
     /// The state before the series of deletions with which the database ends.
     pub(super) series: Option<KeyCount>,
@@ -132,6 +136,7 @@ impl Survey {
             sample: self.keyspace.sample(self.revision),
             last_write: self.last_write,
             last_raise: self.last_raise,
+            is_marked_as_copy: false,
             before_deletion: self.census.before_deletion,
             series: self.census.series,
             last_deletion: self.census.last_deletion,
@@ -188,6 +193,12 @@ impl Comparison {
 }
 
 impl Surveyed {
+    /// Adds the evidence in the ids of the database's members.
+    pub(in crate::backup) fn with_members(self, members: &[SnapshotMember]) -> Self {
+        let is_marked = self.last_raise.is_some_and(|raise| is_marked_as_copy(raise, members));
+        Self { is_marked_as_copy: is_marked, ..self }
+    }
+
     /// Says whether the database continues the reference with this index.
     pub(in crate::backup) fn continues(&self, reference: usize) -> Continuity {
         self.verdicts.get(reference).copied().unwrap_or(Continuity::Unknown)

@@ -6,6 +6,7 @@ use std::rc::Rc;
 use hcp_testkit::days::{BIRTH_KEY, Change, Contents, Host, Key, LEASED_KEYS};
 
 use crate::backup::history::survey::{Reference, Survey, Surveyed};
+use crate::snapshot::copy_mark::is_revision_of_copy;
 use crate::snapshot::rows::{self, Row};
 
 /// The data of a member, or a snapshot.
@@ -135,6 +136,8 @@ impl Database {
         if let Some(revision) = raised {
             survey.add(raise(revision));
         }
-        survey.finish()
+        let mut surveyed = survey.finish();
+        surveyed.is_marked_as_copy = self.raised.is_some_and(is_revision_of_copy);
+        surveyed
     }
 }

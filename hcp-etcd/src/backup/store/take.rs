@@ -9,7 +9,6 @@ use crate::backup::formats::settings::Settings;
 use crate::backup::history::past::{EtcdIdentity, Past};
 use crate::backup::history::survey::Surveyed;
 use crate::backup::store::growing::Growing;
-use crate::backup::store::scratch::unnamed_file;
 use crate::backup::store::source::{compared, openshift_id, source};
 use crate::backup::{Attachment, Backup, BackupError};
 use crate::clock::{Clock, SystemClock};
@@ -187,7 +186,7 @@ impl BackupStore {
         name: &str,
         mut past: Option<&'a Past>,
     ) -> Result<Received<'a>, BackupError> {
-        let file = unnamed_file(&self.scratch)?;
+        let file = self.unnamed_file().await?;
         let (content, end) = Growing::new(file.try_clone().map_err(unusable_file(&self.scratch))?);
         let copy = file.try_clone().map_err(unusable_file(&self.scratch))?;
         let writer = SnapshotWriter::unnamed(file, &self.scratch);
@@ -204,6 +203,7 @@ impl BackupStore {
                 past = Some(fallback);
                 surveyed = survey(past).await?;
             }
+            let surveyed = surveyed.with_members(&snapshot.members);
             Ok::<_, BackupError>((snapshot, crc, surveyed, past))
         };
         let (received, sent) = tokio::join!(receiving, self.send_snapshot(cluster, name, content));

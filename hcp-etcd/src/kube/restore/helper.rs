@@ -214,7 +214,7 @@ impl SetRestore {
             format!("--name={member}"),
             format!("--initial-advertise-peer-urls={peer_url}"),
             format!("--initial-cluster={}", run.initial_cluster()),
-            format!("--initial-cluster-token={}", run.token()),
+            format!("--initial-cluster-token={}", self.journal.cluster_token()),
             format!("--bump-revision={}", self.journal.revision - self.source.snapshot.revision),
             "--mark-compacted",
         ]);

@@ -11,6 +11,7 @@ use super::place::{SetPlace, accepting};
 use crate::backup::tasks::restore::Run;
 use crate::kube::KubeError;
 use crate::kube::discovery::answer;
+use crate::snapshot::copy_mark::{is_revision_of_copy, token_of_copy};
 
 const FORMAT: u32 = 1;
 const KEY: &str = "journal.json";
@@ -40,6 +41,9 @@ pub(super) struct Journal {
     /// The members that have got no data. An older program ignores this field, and waits for all members.
     #[serde(default, rename = "left_out_1", skip_serializing_if = "Vec::is_empty")]
     pub(super) left_out: Vec<String>,
+    /// The token of a copy's cluster. A copy that version 0.1.5 has begun keeps the token of its run.
+    #[serde(default, rename = "copy_token_1", skip_serializing_if = "Option::is_none")]
+    copy_token: Option<String>,
     /// The version of the ConfigMap. Two processes cannot both change it.
     #[serde(skip)]
     version: Option<String>,
@@ -66,10 +70,17 @@ impl Journal {
             format: FORMAT,
             phase: phase.unwrap_or(RestorePhase::Prepare),
             revision,
+            copy_token: is_revision_of_copy(revision)
+                .then(|| token_of_copy(revision, &run.token())),
             run,
             left_out: Vec::new(),
             version,
         }
+    }
+
+    /// Returns the value of etcd's `--initial-cluster-token`.
+    pub(super) fn cluster_token(&self) -> String {
+        self.copy_token.clone().unwrap_or_else(|| self.run.token())
     }
 
     pub(super) fn members(&self) -> Vec<String> {
@@ -158,6 +169,16 @@ mod tests {
         let frozen = include_str!("../../../tests/data/released/set-restore-left-out.json");
         let journal = Journal::parse(frozen).unwrap();
         assert_eq!(journal.left_out, ["m0"]);
+        assert_eq!(serde_json::json!(journal), frozen.parse::<serde_json::Value>().unwrap());
+    }
+
+    #[test]
+    fn the_frozen_journal_of_a_copy_has_its_token() {
+        let frozen = include_str!("../../../tests/data/released/set-restore-copy.json");
+        let journal = Journal::parse(frozen).unwrap();
+        let new = Journal::new(journal.revision, journal.run.clone(), None);
+        assert!(journal.cluster_token().starts_with("hcp-copy-2-"));
+        assert_eq!(new.cluster_token(), journal.cluster_token());
         assert_eq!(serde_json::json!(journal), frozen.parse::<serde_json::Value>().unwrap());
     }
 

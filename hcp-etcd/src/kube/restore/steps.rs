@@ -22,7 +22,7 @@ use crate::diagnosis::Diagnosis;
 use crate::kube::KubeError;
 use crate::kube::restart::denial::one_line;
 use crate::kube::restart::scheduling::unschedulable;
-use crate::snapshot::restore::is_revision_of_copy;
+use crate::snapshot::copy_mark::is_revision_of_copy;
 use crate::time::reading_takes;
 use crate::topology::MemberName;
 

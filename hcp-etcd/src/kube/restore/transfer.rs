@@ -29,7 +29,8 @@ impl SetRestore {
     /// Returns `None` if the snapshot is of so new an etcd that the helpers must run `etcdutl`.
     pub(super) async fn write_database(&self) -> Result<Option<DataDirectory>, BackupError> {
         let run = &self.journal.run;
-        let cluster = NewCluster::new(&run.members, &run.token(), self.journal.revision);
+        let cluster =
+            NewCluster::new(&run.members, &self.journal.cluster_token(), self.journal.revision);
         let path = self.source.snapshot.path.clone();
         let file = File::open(&path);
         let file = file.map_err(|source| BackupError::File { path: path.clone(), source })?;
