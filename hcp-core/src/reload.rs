@@ -5,16 +5,24 @@ use std::fs::{self, File};
 use std::hash::{BuildHasher as _, Hash as _, Hasher as _, RandomState};
 use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
+use std::sync::mpsc::{self, Receiver, TryRecvError};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::thread;
+use std::time::Duration;
 
 /// The number of bytes of each file in which a change is noticed.
 const COMPARED_BYTES: u64 = 16 << 20;
+/// The longest wait for the files. By default, the kubelet gives a probe one second.
+const PATIENCE: Duration = Duration::from_millis(500);
 
 /// A value that is loaded again when its files change. All clones share the value.
 ///
 /// Each use compares the content of the files, so a rotation needs no task and no signal. While
 /// the files are invalid or missing, the last good value stays in use, and the log has one warning
 /// for each change. A pipe is read only once.
+///
+/// Another thread makes the comparison. If the file system hangs, one use waits for half a second,
+/// and later uses get the last good value at once.
 ///
 /// ```
 /// use std::fs;
@@ -50,6 +58,15 @@ struct Source<T, E> {
     loaded: u64,
     /// The fingerprint of the present files, if they are invalid.
     refused: Option<u64>,
+    reader: FingerprintReader,
+}
+
+/// Takes fingerprints on at most one other thread, because a file system can hang.
+#[derive(Default)]
+struct FingerprintReader {
+    /// The result of a thread that has exceeded its time.
+    late: Option<Receiver<u64>>,
+    has_warned: bool,
 }
 
 impl<T: Clone, E: fmt::Display> Reloading<T, E> {
@@ -80,7 +97,8 @@ impl<T: Clone, E: fmt::Display> Reloading<T, E> {
         // The fingerprint comes first, so that a change during the load counts as a later change.
         let loaded = fingerprint(&files, &hasher);
         let value = load()?;
-        let source = Source { subject, files, load: Box::new(load), hasher, loaded, refused: None };
+        let (load, reader) = (Box::new(load), FingerprintReader::default());
+        let source = Source { subject, files, load, hasher, loaded, refused: None, reader };
         Ok(Self(Arc::new(Mutex::new(State { value, source: Some(source), has_changed: false }))))
     }
 
@@ -122,7 +140,9 @@ impl<T, E> State<T, E> {
     /// Loads changed files. With `insists`, also loads a directory, and files that were refused.
     fn follow(&mut self, insists: bool) -> Result<(), E> {
         let Some(source) = &mut self.source else { return Ok(()) };
-        let present = fingerprint(&source.files, &source.hasher);
+        let (files, hasher) = (source.files.clone(), source.hasher.clone());
+        let read = move || fingerprint(&files, &hasher);
+        let Some(present) = source.reader.read(source.subject, read) else { return Ok(()) };
         if source.refused == Some(present) && !insists {
             return Ok(());
         }
@@ -145,6 +165,32 @@ impl<T, E> State<T, E> {
         self.has_changed = true;
         tracing::info!("reloaded {}", source.subject);
         Ok(())
+    }
+}
+
+impl FingerprintReader {
+    /// Returns `None` while the files do not answer.
+    fn read(&mut self, subject: &str, read: impl FnOnce() -> u64 + Send + 'static) -> Option<u64> {
+        if let Some(late) = self.late.take() {
+            let result = late.try_recv();
+            if result == Err(TryRecvError::Empty) {
+                self.late = Some(late);
+            }
+            return result.ok();
+        }
+        let (sender, receiver) = mpsc::channel();
+        thread::Builder::new().spawn(move || sender.send(read())).ok()?;
+        let found = receiver.recv_timeout(PATIENCE).ok();
+        if found.is_none() {
+            self.late = Some(receiver);
+            if !self.has_warned {
+                tracing::warn!(
+                    "cannot check {subject} for changes: the file system does not answer"
+                );
+            }
+        }
+        self.has_warned = found.is_none();
+        found
     }
 }
 
@@ -224,6 +270,17 @@ mod tests {
         fs::write(&file, "x").unwrap();
         assert_eq!(number.current(), 3);
         assert!(number.reload().is_err());
+    }
+
+    #[test]
+    fn a_read_that_hangs_gets_no_second_thread_and_its_late_result_counts() {
+        let mut reader = FingerprintReader::default();
+        let (answer, hang) = mpsc::channel();
+        assert_eq!(reader.read("a token", move || hang.recv().unwrap()), None);
+        assert_eq!(reader.read("a token", || 2), None);
+        answer.send(1).unwrap();
+        let late = std::iter::repeat_with(|| reader.read("a token", || 2)).flatten().next();
+        assert_eq!(late, Some(1));
     }
 
     #[test]
