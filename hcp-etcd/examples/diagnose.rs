@@ -20,11 +20,11 @@ pub(crate) fn sample(out: &mut impl Write) -> Result<(), Box<dyn Error>> {
     writeln!(out, "{}", plan(&diagnosis, None, &policy, observation.at))?;
 
     // Time is a parameter, so nothing sleeps. The history says how long the member has failed.
-    for _ in 0..10 {
+    for _ in 0..60 {
         observation.at += Duration::from_secs(30);
         diagnosis = diagnose(&observation, &diagnosis.history(), &limits, observation.at);
     }
-    writeln!(out, "Five minutes later, the members give the same answers.")?;
+    writeln!(out, "Half an hour later, the members give the same answers.")?;
     Ok(write!(out, "{}", plan(&diagnosis, None, &policy, observation.at))?)
 }
 

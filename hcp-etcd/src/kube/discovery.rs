@@ -21,7 +21,7 @@ use tracing::warn;
 
 use super::pod::{ETCD, Names};
 use crate::grpc::{Client, ClientError, ClientOptions, Renewal, Tls, TlsError};
-use crate::recovery::{Executor, RecoveryPolicy};
+use crate::recovery::Executor;
 use crate::topology::{Topology, TopologyError, TopologyMember};
 use crate::transient::is_transient_request;
 
@@ -345,7 +345,7 @@ impl HostedEtcd {
     /// It keeps its logbook in the Lease `hcp-etcd` of the control-plane namespace, which all replicas of your program
     /// share. Snapshots go to a directory below `directory`.
     ///
-    /// A member is replaced only after it has failed for half an hour ([`RecoveryPolicy::replace_after`]), because its
+    /// A member is replaced only after it has failed for half an hour (`replace_after` of the policy), because its
     /// node may be restarting. So one [`Executor::run`] may take an hour. A default installation of HyperShift is
     /// faster: see [`repairer`](Self::repairer).
     ///
@@ -358,12 +358,7 @@ impl HostedEtcd {
         let directory = directory.into().join(self.topology.name());
         let logbook = LeaseLogbook::of_set(self.kube.clone(), &self.namespace, &self.names.set);
         let executor = Executor::new(self.client()?, self.members(), directory);
-        let replace_after = Duration::from_secs(30 * 60);
-        let policy = RecoveryPolicy { replace_after, ..RecoveryPolicy::default() };
-        Ok(executor
-            .with_logbook(Arc::new(logbook))
-            .with_policy(policy)
-            .with_deadline(replace_after * 2))
+        Ok(executor.with_logbook(Arc::new(logbook)))
     }
 }
 

@@ -121,7 +121,7 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
             clock: Arc::new(SystemClock),
             diagnosis_policy: DiagnosisPolicy::default(),
             policy: RecoveryPolicy::default(),
-            deadline: Duration::from_secs(15 * 60),
+            deadline: Duration::from_secs(60 * 60),
             session: LogbookSession::new(),
             memory: ObserverMemory::default(),
             shelf: Shelf::new(PathBuf::new()),
@@ -146,15 +146,15 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
         self
     }
 
-    /// Sets the time limit of one [`run`](Self::run). Default: 15 min.
+    /// Sets the time limit of one [`run`](Self::run). Default: 1 h, which outlasts the wait before a replacement.
     #[must_use]
     pub const fn with_deadline(mut self, deadline: Duration) -> Self {
         self.deadline = deadline;
         self
     }
 
-    /// With `true`, deletes the snapshots of repairs as soon as the cluster is healthy. They are not
-    /// encrypted. By default, the newest three stay.
+    /// With `false`, the newest three snapshots of repairs stay. They are not encrypted, so by
+    /// default, they are deleted as soon as the cluster is healthy.
     #[must_use]
     pub const fn with_temporary_snapshots(mut self, is_temporary: bool) -> Self {
         self.shelf.is_temporary = is_temporary;

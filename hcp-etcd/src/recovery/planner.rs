@@ -790,6 +790,11 @@ mod tests {
     use crate::recovery::maintenance::tests::look;
     use crate::{DiagnosisPolicy, History, Observation, diagnose};
 
+    /// The times in these tests are chosen for a wait of five minutes.
+    fn short_wait() -> RecoveryPolicy {
+        RecoveryPolicy { replace_after: Duration::from_secs(300), ..RecoveryPolicy::default() }
+    }
+
     /// Returns an observation of three members. The data directory of etcd-2 is gone, and its process has ended.
     fn one_lost() -> Observation {
         serde_json::from_str(include_str!("../../tests/data/one-member-lost.json")).unwrap()
@@ -813,7 +818,7 @@ mod tests {
             let contents = BTreeMap::from([(data, contents)]);
             SnapshotRecord { contents, ..SnapshotRecord::new(id, seen.at, seen.at) }
         });
-        plan(&diagnosis, snapshot.as_ref(), &RecoveryPolicy::default(), seen.at)
+        plan(&diagnosis, snapshot.as_ref(), &short_wait(), seen.at)
     }
 
     /// Returns the plan for a learner that has received data for some minutes. `applied` gives its
@@ -839,7 +844,7 @@ mod tests {
             history = diagnose(&seen, &history, &policy, seen.at).history();
         }
         let diagnosis = diagnose(&seen, &history, &policy, seen.at);
-        let plan = plan(&diagnosis, None, &RecoveryPolicy::default(), seen.at);
+        let plan = plan(&diagnosis, None, &short_wait(), seen.at);
         let next = match &plan.action {
             Action::Replace(replacement) => replacement.steps[0].name(),
             other => other.name(),
@@ -926,7 +931,7 @@ mod tests {
         (past.restarts, past.restarted_at) = (restarts, Some(ago(seconds)));
         (past.replaced, past.failing_since) = (vec![ago(250 + seconds)], Some(ago(1000)));
         let diagnosis = diagnose(&seen, &history, &DiagnosisPolicy::default(), at);
-        plan(&diagnosis, None, &RecoveryPolicy::default(), at)
+        plan(&diagnosis, None, &short_wait(), at)
     }
 
     #[test]
@@ -977,7 +982,7 @@ mod tests {
             (past.data_id, past.condemned) = (Some("new".to_owned()), Some("old".to_owned()));
             (past.replaced, past.failing_since) = (vec![then], Some(then));
             let diagnosis = diagnose(&seen, &history, &DiagnosisPolicy::default(), at);
-            let plan = plan(&diagnosis, None, &RecoveryPolicy::default(), at);
+            let plan = plan(&diagnosis, None, &short_wait(), at);
             assert_eq!(plan.action.name(), expected, "{seconds} s: {plan}");
         }
     }
@@ -1039,7 +1044,7 @@ mod tests {
             list.iter_mut().filter(|m| m.name == name.as_str()).for_each(|m| m.is_learner = true);
         }
         let diagnosis = diagnose(&seen, &History::default(), &DiagnosisPolicy::default(), seen.at);
-        let plan = plan(&diagnosis, None, &RecoveryPolicy::default(), seen.at);
+        let plan = plan(&diagnosis, None, &short_wait(), seen.at);
         let Action::Replace(replacement) = plan.action else { panic!("{plan}") };
         assert_eq!(replacement.steps, [Step::Promote, Step::Verify]);
     }
@@ -1065,7 +1070,7 @@ mod tests {
         let planned = |seen: &Observation, seconds| {
             let diagnosis = diagnose(seen, &history, &DiagnosisPolicy::default(), at);
             let now = after(at, Duration::from_secs(seconds));
-            plan(&diagnosis, None, &RecoveryPolicy::default(), now).action
+            plan(&diagnosis, None, &short_wait(), now).action
         };
         assert_eq!(planned(&seen, 0), Action::Restart(names[1].clone()));
         for member in 1..3 {
@@ -1103,7 +1108,7 @@ mod tests {
             seen.members[0].process = Some(process);
             let diagnosis = diagnose(&seen, &history, &policy, seen.at);
             let now = after(seen.at, Duration::from_secs(600));
-            let plan = plan(&diagnosis, None, &RecoveryPolicy::default(), now);
+            let plan = plan(&diagnosis, None, &short_wait(), now);
             assert_eq!(plan.action.name(), expected, "{has_served} {restarts} {ready}: {plan}");
         }
     }
@@ -1140,7 +1145,7 @@ mod tests {
         for turn in 0..40 {
             seen.members[2].process = reported.clone().filter(|_| turn >= 20);
             let diagnosis = diagnose(&seen, &history, &policy, seen.at);
-            actions.push(plan(&diagnosis, None, &RecoveryPolicy::default(), seen.at).action);
+            actions.push(plan(&diagnosis, None, &short_wait(), seen.at).action);
             (history, seen.at) = (diagnosis.history(), after(seen.at, Duration::from_secs(30)));
         }
         assert_eq!(actions[19], Action::NeedsHuman);

@@ -22,8 +22,8 @@ pub struct RecoveryPolicy {
     #[serde(with = "seconds")]
     pub hung_after: Duration,
     /// The time after which a failing member is replaced, whatever the cause. A joining member is given up after the
-    /// same time without progress, but not before `hung_after`, and later if the store is large. Default: 5 min, because
-    /// a volume may only be late.
+    /// same time without progress, but not before `hung_after`, and later if the store is large. Default: 30 min, because
+    /// its node may only be restarting.
     #[serde(with = "seconds")]
     pub replace_after: Duration,
     /// The time in which the supervisor must start a replaced member for the first time. Default: 15 min, because a
@@ -48,7 +48,7 @@ impl Default for RecoveryPolicy {
         Self {
             restart_after: Duration::from_secs(10),
             hung_after: Duration::from_secs(60),
-            replace_after: Duration::from_secs(300),
+            replace_after: Duration::from_secs(30 * 60),
             first_start_within: Duration::from_secs(900),
             advance_within: Duration::from_secs(3600),
             max_replacements: 2,

@@ -47,7 +47,7 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
             Action::Maintain(member, call) => self.maintain(member, call, turn).await,
             Action::Nothing => {
                 if let Some(cluster) = turn.diagnosis.cluster_id {
-                    self.shelf.tidy(cluster);
+                    self.shelf.tidy(cluster).await;
                 }
                 Ok(false)
             }
@@ -293,12 +293,13 @@ impl<A: ClusterApi, C: MemberControl> Executor<A, C> {
         if let Some(file) = self.shelf.fresh_file(cluster, end, taken_at) {
             return Ok(file);
         }
-        let file = self.shelf.place(cluster, taken_at)?;
+        let file = self.shelf.place(cluster, taken_at).await?;
         let revision = self.api.snapshot(from, cluster, &file).await.map_err(|source| {
             RecoveryError::Api { member: member.clone(), step: "snapshot", source }
         })?;
         info!(%from, revision, "snapshot verified");
-        self.shelf.add(SnapshotRecord::new(cluster, taken_at, self.clock.now()), file.clone());
+        let record = SnapshotRecord::new(cluster, taken_at, self.clock.now());
+        self.shelf.add(record, file.clone()).await;
         Ok(file)
     }
 }

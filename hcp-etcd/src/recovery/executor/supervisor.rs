@@ -40,7 +40,7 @@ impl<C: MemberControl> Supervisor<C> {
         snapshot: &Path,
     ) -> Result<Comparison, ControlError> {
         let comparing = self.control.compare(member, data_id, snapshot);
-        let size = std::fs::metadata(snapshot).map_or(0, |file| file.len());
+        let size = tokio::fs::metadata(snapshot).await.map_or(0, |file| file.len());
         let limit = DATA_TIMEOUT + 2 * reading_takes(size);
         in_time(limit, ControlAction::Compare, member, comparing).await
     }

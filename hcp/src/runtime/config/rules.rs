@@ -10,9 +10,6 @@ use serde::Deserialize;
 use super::duration;
 use crate::selector;
 
-/// The node of a member may be restarting for so long.
-const REPLACE_AFTER: Duration = Duration::from_secs(30 * 60);
-
 /// Clusters whose etcd is repaired. [`RecoveryPolicy`] explains the times and limits. [`Default`] selects all clusters.
 #[non_exhaustive]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
@@ -100,7 +97,7 @@ impl RepairRule {
         let mut policy = RecoveryPolicy::default();
         policy.restart_after = self.restart_after.unwrap_or(policy.restart_after);
         policy.hung_after = self.hung_after.unwrap_or(policy.hung_after);
-        policy.replace_after = self.replace_after.unwrap_or(REPLACE_AFTER);
+        policy.replace_after = self.replace_after.unwrap_or(policy.replace_after);
         policy.first_start_within = self.first_start_within.unwrap_or(policy.first_start_within);
         policy.advance_within = self.advance_within.unwrap_or(policy.advance_within);
         policy.max_replacements = self.max_replacements.unwrap_or(policy.max_replacements);
