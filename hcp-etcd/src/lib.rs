@@ -123,6 +123,8 @@ mod metric_types;
 mod metrics;
 #[cfg(feature = "grpc")]
 mod monitor;
+#[cfg(feature = "metrics")]
+mod probe_server;
 mod quorum;
 pub mod recovery;
 #[cfg(feature = "grpc")]
@@ -166,6 +168,8 @@ pub use manual::ManualPage;
 pub use metrics::EtcdMetrics;
 #[cfg(feature = "grpc")]
 pub use monitor::{Acceptor, Monitor, MonitorConfig, NoControl};
+#[cfg(feature = "metrics")]
+pub use probe_server::ProbeServer;
 pub use quorum::{Quorum, Role, Seat, quorum_size};
 #[cfg(feature = "grpc")]
 pub use report::Report;

@@ -26,7 +26,8 @@
 //! them.
 //!
 //! A [`Protector`] does all the regular work for one etcd, and a [`HostRestore`] brings it back.
-//! [`Backups`] takes backups on a [`Schedule`], and a [`Recorder`] stores the changes between them. [`BackupStore::drill`] restores a backup into a real etcd, and compares
+//! [`Backups`] takes backups on a [`Schedule`], and a [`Recorder`] stores the changes between them. A [`Supervisor`] runs both.
+//! [`BackupStore::drill`] restores a backup into a real etcd, and compares
 //! the two. [`BackupStore::import`] makes a backup from a file. The features `compression`, `age` and `signatures`
 //! add zstd, encryption and signatures.
 //!
@@ -114,9 +115,11 @@ pub use tasks::continuous::{Recorder, Recording};
 pub use tasks::drills::{DrillState, Drills};
 #[cfg(feature = "metrics")]
 pub use tasks::protector::{
-    MetricsEndpoint, Problem, ProblemReason, ProtectError, Protection, Protector, ProtectorMetrics,
+    Problem, ProblemReason, ProtectError, Protection, Protector, ProtectorMetrics,
 };
+pub use tasks::readiness::NotReady;
 pub use tasks::restore::{HostOptions, HostRestore, HostRestored, RestoreRequest};
 pub use tasks::schedule::Schedule;
 pub use tasks::scheduler::Backups;
+pub use tasks::supervisor::Supervisor;
 pub use tasks::tail::{Tail, send_tail};

@@ -9,31 +9,31 @@ mod problems;
 mod publisher;
 mod restorable;
 
+use std::future::ready;
 use std::sync::Arc;
 use std::time::Duration;
 
 use prometheus_client::registry::Registry;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
+use tokio::task::JoinSet;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-pub use self::endpoint::MetricsEndpoint;
 pub use self::metrics::ProtectorMetrics;
 pub use self::problems::{Problem, ProblemReason, Protection};
 use self::publisher::Publisher;
-use crate::backup::{BackupError, BackupStore, Retention, Schedule};
+use crate::backup::{BackupError, BackupStore, Recording, Retention, Schedule};
 #[cfg(feature = "kube")]
 use crate::kube::HostedEtcd;
-use crate::{Client, ClientOptions, DiscoveryError};
+use crate::{Client, ClientOptions, DiscoveryError, ProbeServer};
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// Keeps one etcd restorable, with scheduled backups, point-in-time recovery and test restores.
 ///
-/// A protector combines a [`Monitor`](crate::Monitor), [`Backups`](crate::backup::Backups) with
-/// their retention, a [`Recorder`](crate::backup::Recorder) and [`Drills`](crate::backup::Drills).
-/// A protector does not repair etcd.
+/// A protector combines a [`Supervisor`](crate::backup::Supervisor) with a
+/// [`Monitor`](crate::Monitor) and probes. A protector does not repair etcd.
 ///
 /// ```no_run
 /// use hcp_etcd::backup::{BackupStore, Protector};
@@ -64,18 +64,21 @@ pub struct Protector {
     cluster: String,
     target: Target,
     schedule: Schedule,
-    retention: Retention,
+    /// `None` if no backup is deleted.
+    retention: Option<Retention>,
     period: Duration,
     keep: Duration,
     drills: Option<Schedule>,
     listener: Option<TcpListener>,
     registry: Registry,
+    metrics: Option<ProtectorMetrics>,
     state: Publisher,
 }
 
 #[derive(Debug)]
 enum Target {
     Endpoints(Vec<String>, Box<ClientOptions>),
+    Client(Client),
     #[cfg(feature = "kube")]
     StatefulSet(Box<HostedEtcd>),
 }
@@ -125,19 +128,29 @@ impl Protector {
         Self::of(store, cluster.into(), Target::StatefulSet(Box::new(etcd)))
     }
 
+    /// Creates a protector that only records. It deletes no backup, and runs no drill. It takes a
+    /// backup if the recording needs one, and after [changes](crate::backup::Backups::with_change_checks)
+    /// that a recording lacks. The client's name is the label `hosted_cluster`.
+    #[must_use]
+    pub fn recording_only(store: BackupStore, cluster: impl Into<String>, client: Client) -> Self {
+        let protector = Self::of(store, cluster.into(), Target::Client(client));
+        Self { schedule: Schedule::NEVER, retention: None, drills: None, ..protector }
+    }
+
     fn of(store: BackupStore, cluster: String, target: Target) -> Self {
         Self {
-            state: Publisher::new(&cluster),
+            state: Publisher::new(),
             store,
             cluster,
             target,
             schedule: Schedule::default(),
-            retention: Retention::default(),
+            retention: Some(Retention::default()),
             period: Duration::from_secs(5),
             keep: DAY,
             drills: Some(Schedule::every(DAY)),
             listener: None,
             registry: Registry::default(),
+            metrics: None,
         }
     }
 
@@ -152,7 +165,7 @@ impl Protector {
     /// daily, 4 weekly and 6 monthly backups.
     #[must_use]
     pub const fn with_retention(mut self, retention: Retention) -> Self {
-        self.retention = retention;
+        self.retention = Some(retention);
         self
     }
 
@@ -192,7 +205,7 @@ impl Protector {
     /// serves only `/readyz` and `/livez`. By default, a protector has its own registry.
     #[must_use]
     pub fn with_metrics(mut self, metrics: &ProtectorMetrics) -> Self {
-        self.state.metrics = Some(metrics.clone());
+        self.metrics = Some(metrics.clone());
         self
     }
 
@@ -200,7 +213,13 @@ impl Protector {
     /// protector has ended or was dropped, the channel reports "not ready".
     #[must_use]
     pub fn subscribe(&self) -> watch::Receiver<Protection> {
-        self.state.subscribe()
+        self.state.state.subscribe()
+    }
+
+    /// Returns a watch channel with the recovery point, which changes in each period.
+    #[must_use]
+    pub fn recording(&self) -> watch::Receiver<Recording> {
+        self.state.recording.subscribe()
     }
 
     /// Protects etcd until `stop` is cancelled. While etcd or the store is down, the protector
@@ -212,35 +231,49 @@ impl Protector {
     /// [`ProtectError`] if retrying cannot help, because settings, credentials or permissions are
     /// wrong.
     pub async fn run(mut self, stop: CancellationToken) -> Result<(), ProtectError> {
-        if self.drills.is_some() {
-            self.store.check_drills().await.map_err(ProtectError::NoDrills)?;
-        }
-        let listener = self.listener.take();
         let mut registry = None;
-        let own = std::mem::take(&mut self.registry);
-        let register = || ProtectorMetrics::register(registry.insert(own));
-        let metrics = self.state.metrics.get_or_insert_with(register).etcd().clone();
-        let endpoint = MetricsEndpoint { registry, state: self.subscribe() };
-        self.state.publish(Protection::default());
+        let metrics = self.metrics.take().unwrap_or_else(|| {
+            ProtectorMetrics::register(registry.insert(std::mem::take(&mut self.registry)))
+        });
+        let label = match &self.target {
+            Target::Client(client) => client.topology().name(),
+            _ => &self.cluster,
+        };
+        let _publishing = self.state.start(&metrics, &self.cluster, label);
+        // The server has its own task, and asks no part, so it answers while a part hangs.
+        let mut server = JoinSet::new();
+        if let Some(listener) = self.listener.take() {
+            let state = self.state.clone();
+            server.spawn(ProbeServer::new(listener).serve(move |request| {
+                let path = request.uri().path();
+                ready(endpoint::respond(path, &state.judge_now(), registry.as_ref()))
+            }));
+        }
         let protecting = async {
+            if self.drills.is_some() {
+                self.store.check_drills().await.map_err(ProtectError::NoDrills)?;
+            }
             while let Some(client) = stop.run_until_cancelled(self.connect()).await {
-                let is_complete = Box::pin(self.guard(client?, &metrics, &stop)).await?;
+                let is_complete = Box::pin(self.guard(client?, metrics.etcd(), &stop)).await?;
                 self.state.note_end(is_complete && stop.is_cancelled());
             }
             Ok(())
         };
-        tokio::select! {
+        let ended = tokio::select! {
             ended = protecting => ended,
-            never = endpoint.serve(listener) => match never {},
-        }
+            never = self.state.follow_recording() => match never {},
+        };
+        server.shutdown().await;
+        ended
     }
 
     async fn connect(&self) -> Result<Client, ProtectError> {
         loop {
             match Box::pin(self.target.client()).await {
+                Ok(client) if matches!(self.target, Target::Client(_)) => return Ok(client),
                 Ok(client) => return Ok(client.with_name(&self.cluster)),
                 Err(error) if error.is_retryable() => {
-                    self.state.publish(Protection::unconnected(&error));
+                    self.state.publish(vec![ProblemReason::EtcdDown.with(&error)]);
                 }
                 Err(error) => return Err(error.into()),
             }
@@ -255,6 +288,7 @@ impl Target {
             Self::Endpoints(endpoints, options) => {
                 Client::discover(endpoints, (**options).clone()).await
             }
+            Self::Client(client) => Ok(client.clone()),
             #[cfg(feature = "kube")]
             Self::StatefulSet(etcd) => Ok(etcd.rescaled().await.client()?),
         }
@@ -262,7 +296,7 @@ impl Target {
 
     /// Returns `true` if the declared members differ from the members of the client. A discovered client updates its own member list.
     async fn is_rescaled(&self, client: &Client) -> bool {
-        !matches!(self, Self::Endpoints(..))
+        !matches!(self, Self::Endpoints(..) | Self::Client(_))
             && Box::pin(self.client())
                 .await
                 .is_ok_and(|now| now.topology().members() != client.topology().members())

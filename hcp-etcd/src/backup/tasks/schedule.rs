@@ -27,6 +27,9 @@ pub struct Schedule {
 }
 
 impl Schedule {
+    /// Has only one time, the Unix epoch, so a backup of any age is enough.
+    pub(super) const NEVER: Self = Self { period: i64::MAX, offset: 0 };
+
     /// Creates a schedule with one backup every day at this time.
     #[must_use]
     pub fn daily(at: Time) -> Self {

@@ -5,7 +5,6 @@ mod checks;
 
 use std::error::Error;
 use std::fmt;
-use std::future::pending;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -25,6 +24,7 @@ use crate::clock::{Clock, SystemClock};
 use crate::grpc::Client;
 use crate::recovery::Depth;
 
+use super::continuous::usable_period;
 use super::endurance::{Endurance, ROTATION};
 #[cfg(feature = "metrics")]
 use super::metrics::OfCluster;
@@ -33,7 +33,7 @@ use super::versions::Versions;
 use crate::backup::formats::manifest::stem;
 use crate::backup::store::Claimant;
 use crate::backup::store::source::{followed, openshift_id};
-use crate::backup::{Attachment, Backup, BackupError, BackupStore, Retention, Schedule};
+use crate::backup::{Attachment, Backup, BackupError, BackupStore, Recorder, Retention, Schedule};
 
 /// The pause while another replica has the claim.
 const CLAIM_POLL: Duration = Duration::from_secs(20);
@@ -58,7 +58,7 @@ type Attach = Box<dyn Fn() -> BoxFuture<'static, Result<Attachment, BoxError>> +
 /// Takes backups of one cluster on a schedule, and deletes old ones.
 ///
 /// A backup that was missed is taken as soon as possible. Several replicas of a program can run this for the same
-/// cluster. One of them takes the backup.
+/// cluster. One of them takes the backup. [Some changes](Self::with_change_checks) cause an extra backup.
 ///
 /// ```no_run
 /// use hcp_etcd::Client;
@@ -76,21 +76,25 @@ pub struct Backups {
     store: BackupStore,
     cluster: String,
     client: Client,
-    schedule: Schedule,
-    retention: Retention,
+    pub(super) schedule: Schedule,
+    /// `None` if no backup is deleted.
+    pub(super) retention: Option<Retention>,
     attach: Option<Attach>,
     versions: Option<Versions>,
-    checks: Option<Box<ChangeChecks>>,
+    checks: Box<ChangeChecks>,
     /// The state that needs an extra backup, until the store has one.
     changed: Option<EtcdState>,
     /// `true` if the limit for extra backups has counted `changed`.
     is_counted: bool,
     permits: Arc<Semaphore>,
     on_deletion: Box<dyn Fn(&Backup) + Send + Sync>,
-    graceful_stop: Option<(CancellationToken, Underway)>,
+    graceful_stop: Option<CancellationToken>,
+    underway: Underway,
     log_filter: LogFilter,
     replica: Claimant,
     claim: Option<Path>,
+    /// Cancelled when this replica first waits for the claim of another one.
+    pub(super) found_claim: CancellationToken,
     /// A revision that etcd had reached at this time. A later backup with a lower one is of another etcd.
     reached: Option<(Timestamp, u64)>,
     /// The last backup of this replica, until the expired ones are deleted.
@@ -111,13 +115,15 @@ impl Backups {
             cluster: cluster.into(),
             client,
             schedule: Schedule::default(),
-            retention: Retention::default(),
+            retention: Some(Retention::default()),
             replica: Claimant::new(),
             graceful_stop: None,
+            underway: Underway::default(),
             claim: None,
+            found_claim: CancellationToken::new(),
             attach: None,
             versions: None,
-            checks: None,
+            checks: Box::new(ChangeChecks::new()),
             changed: None,
             is_counted: false,
             permits: Arc::new(Semaphore::new(1)),
@@ -140,18 +146,18 @@ impl Backups {
         self
     }
 
-    /// Also ends the schedule when `stop` is cancelled, but gives a running backup 15 seconds to
-    /// finish. Use this token for SIGTERM. The token of [`run`](Self::run) abandons a backup at once.
+    /// Gives the schedule two tokens: `stop` lets a running backup finish, and the token of
+    /// [`run`](Self::run) then abandons it at once. By default, the token of `run` lets it finish.
     #[must_use]
     pub fn with_graceful_stop(mut self, stop: CancellationToken) -> Self {
-        self.graceful_stop = Some((stop, Underway::default()));
+        self.graceful_stop = Some(stop);
         self
     }
 
     /// Sets the rules for keeping backups. [`Retention`] lists the defaults.
     #[must_use]
     pub fn with_retention(mut self, retention: Retention) -> Self {
-        self.retention = retention;
+        self.retention = Some(retention);
         self
     }
 
@@ -189,25 +195,34 @@ impl Backups {
         self
     }
 
-    /// Compares etcd with its newest backup in each `period`, and takes an extra backup if users,
-    /// roles, voters or alarms have changed. A [`Recorder`](crate::backup::Recorder) stores none of these.
+    /// Sets the time between two comparisons of etcd with its newest backup. Default: 5 s.
+    ///
+    /// An extra backup is taken if users, roles, voters or alarms have changed, because a
+    /// [`Recorder`] stores none of these.
     /// A deletion of half of all keys, a lower revision and a new cluster id cause a backup too.
     ///
     /// The rate limit is a burst of four extra backups, then one backup per twelve periods. The checks
-    /// are off by default. The checks keep the connections open, and need no further permission.
+    /// need no further permission. With a period of up to a minute, they keep the connections open.
     #[must_use]
     pub fn with_change_checks(mut self, period: Duration) -> Self {
-        self.checks = Some(Box::new(ChangeChecks::new(period)));
+        self.checks.period = usable_period(period);
+        self
+    }
+
+    /// Awaits `turn` before each of [these comparisons](Self::with_change_checks). Use this to keep
+    /// many clusters within a request limit. By default, nothing waits.
+    #[must_use]
+    pub fn with_check_throttle<F: Future<Output = ()> + Send + 'static>(
+        mut self,
+        turn: impl Fn() -> F + Send + Sync + 'static,
+    ) -> Self {
+        self.checks.throttle = Some(Box::new(move || turn().boxed()));
         self
     }
 
     /// Suspends the checks while this recorder has a problem.
-    #[cfg(feature = "metrics")]
-    pub(super) fn beside(mut self, recorder: &crate::backup::Recorder) -> Self {
-        if let Some(checks) = &mut self.checks {
-            checks.recording = Some(recorder.subscribe());
-        }
-        self
+    pub(super) fn yield_to(&mut self, recorder: &Recorder) {
+        self.checks.recording = Some(recorder.subscribe());
     }
 
     /// Holds a permit while it talks to etcd. Share the permits between many clusters, so that they do not all connect at the full hour.
@@ -259,14 +274,14 @@ impl Backups {
         self.problem.subscribe()
     }
 
-    /// Returns a channel that turns `true` if a [graceful stop](Self::with_graceful_stop) has
-    /// abandoned a running backup.
+    /// Returns a channel that turns `true` if a running backup has not finished within 15 seconds
+    /// after a stop.
     #[must_use]
     pub fn abandoned(&self) -> watch::Receiver<bool> {
         self.abandoned.subscribe()
     }
 
-    /// Takes backups until `stop` is cancelled. This abandons a backup that is under way, and another replica takes it.
+    /// Takes backups until `stop` is cancelled. A running backup then gets 15 seconds to finish.
     ///
     /// # Errors
     /// A [fatal](BackupError::is_fatal) error that has lasted for a minute, such as a wrong password. While etcd or the store
@@ -289,12 +304,14 @@ impl Backups {
     ) -> Result<(), Arc<BackupError>> {
         let (permits, mut endurance) = (Arc::clone(&self.permits), Endurance::default());
         let mut backoff = FIRST_RETRIES.build();
-        let graceful_stop = self.graceful_stop.clone();
-        let cluster = self.cluster.clone();
+        let (graceful_stop, abort) = match self.graceful_stop.clone() {
+            Some(graceful_stop) => (graceful_stop, stop.clone()),
+            None => (stop.clone(), CancellationToken::new()),
+        };
+        let (cluster, underway) = (self.cluster.clone(), self.underway.clone());
         let abandoned = self.abandoned.clone();
         let finishing = async {
-            let Some((stop, underway)) = &graceful_stop else { return pending().await };
-            stop.cancelled().await;
+            graceful_stop.cancelled().await;
             abandoned.send_replace(underway.finish(&cluster).await);
         };
         let working = async {
@@ -316,7 +333,7 @@ impl Backups {
         let ended = tokio::select! {
             biased;
             () = finishing => None,
-            ended = stop.run_until_cancelled(working) => ended,
+            ended = abort.run_until_cancelled(working) => ended,
         };
         Box::pin(self.release()).await;
         ended.unwrap_or(Ok(()))
@@ -325,9 +342,9 @@ impl Backups {
     /// Waits until the pause is over, or an extra backup is needed.
     async fn wait(&mut self, pause: Duration, has_failed: bool) {
         let versions = self.versions.as_ref().filter(|_| !has_failed);
-        let checking = self.checks.as_mut().and_then(|checks| {
-            let newest = self.newest.borrow().clone()?;
-            Some(checks.until_change(self.client.clone(), newest).boxed())
+        let newest = self.newest.borrow().clone();
+        let checking = newest.map(|newest| {
+            self.checks.until_change(self.client.clone(), newest, &self.permits).boxed()
         });
         tokio::select! {
             () = tokio::time::sleep(pause) => {}
@@ -361,7 +378,10 @@ impl Backups {
                 let pause = Duration::try_from(next.duration_since(SystemClock.now()));
                 (pause.unwrap_or_default().min(longest), None)
             }
-            Ok(None) => (CLAIM_POLL, None),
+            Ok(None) => {
+                self.found_claim.cancel();
+                (CLAIM_POLL, None)
+            }
             Err(error) => {
                 let error = self.report(error, "a backup");
                 let _ = self.problem.send_replace(Some(Arc::clone(&error)));
@@ -393,7 +413,7 @@ impl Backups {
                 ?change,
                 "an extra backup is due"
             );
-            self.checks.as_mut()?.spend();
+            self.checks.spend();
         }
         Some(state.at)
     }
@@ -451,7 +471,8 @@ impl Backups {
             return Ok(next);
         }
         // An unusable backup keeps its name, so this one needs another.
-        let name = if found.has_manifest(&stem(slot)) { now } else { slot };
+        let is_used = found.has_manifest(&stem(slot));
+        let name = if is_used || self.schedule == Schedule::NEVER { now } else { slot };
         match (self.claim_and_take(slot, name, !of_slot.is_empty()).await, id) {
             (Ok(true), _) => Ok(next),
             (Ok(false) | Err(BackupError::AlreadyTaken { .. }), _) => Ok(None),
@@ -506,7 +527,7 @@ impl Backups {
     }
 
     async fn take_whole(&mut self, name: Timestamp, has_snapshot: bool) -> Result<(), BackupError> {
-        let _running = self.graceful_stop.as_ref().map(|(_, underway)| underway.begin());
+        let _running = self.underway.begin();
         match self.attachment().await {
             Ok(attachment) => self.take(name, attachment).await,
             Err(source) => {
@@ -559,18 +580,20 @@ impl Backups {
     async fn make_room(&self, openshift_id: Option<&str>) {
         let hosted_cluster = self.client.topology().name();
         let report = |expired: &Backup| self.report_deletion(expired);
-        let made =
-            self.store.make_room(&self.cluster, openshift_id, &self.retention, &report).await;
+        let Some(retention) = &self.retention else { return };
+        let made = self.store.make_room(&self.cluster, openshift_id, retention, &report).await;
         if let Err(error) = made {
             warn!(hosted_cluster, %error, "expired backups could not be deleted");
         }
     }
 
     async fn prune(&mut self) -> Result<(), BackupError> {
-        let Some(good) = &self.unpruned else { return Ok(()) };
+        let (Some(good), Some(retention)) = (&self.unpruned, &self.retention) else {
+            return Ok(());
+        };
         let _turn = self.store.turns.acquire().await;
         let report = |expired: &Backup| self.report_deletion(expired);
-        self.store.prune_after(Some(good), &self.cluster, &self.retention, &report).await?;
+        self.store.prune_after(Some(good), &self.cluster, retention, &report).await?;
         self.unpruned = None;
         Ok(())
     }

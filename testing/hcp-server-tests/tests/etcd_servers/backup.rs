@@ -8,6 +8,7 @@ mod access;
 mod aws;
 mod clouds;
 mod continuous;
+mod defaults;
 mod drills;
 mod encoded;
 mod import;

@@ -1,8 +1,9 @@
-//! Runs the parts of a [`Protector`] side by side, and looks after what none of them owns.
+//! Creates the parts of a [`Protector`], and looks after what none of them owns.
 
 use std::convert::Infallible;
 use std::sync::Arc;
 
+use futures_util::FutureExt as _;
 use tokio::sync::watch::{Receiver, Sender};
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
@@ -12,7 +13,7 @@ use super::comeback::OpenRollback;
 use super::problems::Seen;
 use super::{ProtectError, Protector};
 use crate::backup::tasks::continuous::PERIODS;
-use crate::backup::{Backup, Backups, Drills, Recorder};
+use crate::backup::{Backup, Backups, Drills, Recorder, Supervisor};
 use crate::clock::{Clock as _, SystemClock};
 use crate::{Acceptor, Client, ClusterState, EtcdMetrics, Monitor, MonitorConfig, Report};
 
@@ -35,15 +36,13 @@ impl Protector {
         let recorder = Recorder::new(store.clone(), cluster, client.clone())
             .with_period(self.period)
             .keeping(self.keep)
-            .finishing_backups()
+            .reporting_to(self.state.recording.clone())
             .with_metrics(metrics);
-        let backups = Backups::new(store.clone(), cluster, client.clone())
+        let mut backups = Backups::new(store.clone(), cluster, client.clone())
             .with_schedule(self.schedule)
-            .with_retention(self.retention.clone())
             .with_change_checks(self.period)
-            .beside(&recorder)
-            .with_graceful_stop(stop.clone())
             .with_metrics(metrics);
+        backups.retention.clone_from(&self.retention);
         let drills = self.drills.map(|schedule| {
             Drills::new(store.clone(), cluster, schedule).with_metrics(metrics, cluster)
         });
@@ -89,34 +88,11 @@ impl Protector {
                 sleep(self.period / 5).await;
             }
         };
-        // Otherwise, the recorder would take a backup of its own, and a drill would find none.
-        let after_backup = async || {
-            let mut newest = newest.clone();
-            stop.run_until_cancelled(async { newest.wait_for(Option::is_some).await.is_ok() }).await
-                == Some(true)
-        };
-        let drilling = async {
-            if let Some(drills) = drills
-                && after_backup().await
-            {
-                Box::pin(drills.run(stop.clone())).await;
-            }
-        };
-        let recording = async {
-            if after_backup().await {
-                Box::pin(recorder.try_run(stop.clone())).await
-            } else {
-                Ok(())
-            }
-        };
+        let supervising = Supervisor::new(backups, Some(recorder), drills).try_run(stop);
         let parts = async {
-            let ((), backed_up, streamed, ()) = tokio::join!(
-                Box::pin(monitor.run(stop.clone())),
-                ending_all(stop, Box::pin(backups.try_run(CancellationToken::new()))),
-                ending_all(stop, recording),
-                drilling,
-            );
-            backed_up.and(streamed).map_err(ProtectError::Backup)?;
+            let ending_all = supervising.inspect(|_| stop.cancel());
+            let ((), ended) = tokio::join!(Box::pin(monitor.run(stop.clone())), ending_all);
+            ended.map_err(ProtectError::Backup)?;
             Ok(progress.borrow().is_complete && !*abandoned.borrow())
         };
         tokio::select! {
@@ -193,11 +169,4 @@ impl Protector {
             }
         }
     }
-}
-
-/// Runs a part, and then stops the others.
-async fn ending_all<T>(stop: &CancellationToken, part: impl Future<Output = T>) -> T {
-    let ended = part.await;
-    stop.cancel();
-    ended
 }

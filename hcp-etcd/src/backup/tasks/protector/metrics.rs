@@ -28,6 +28,14 @@ pub struct ProtectorMetrics {
     ready: Family<Labels, Gauge>,
 }
 
+/// The series of one protector.
+#[derive(Debug, Clone)]
+pub(super) struct ClusterMetrics {
+    problems: Family<Labels, Gauge>,
+    ready: Family<Labels, Gauge>,
+    labels: Labels,
+}
+
 impl ProtectorMetrics {
     /// Registers `hcp_problems`, `hcp_protector_ready`, `hcp_stale`, and the [`EtcdMetrics`] as
     /// `hcp_etcd_*`. The shipped alerts need these names, so give a registry without a prefix.
@@ -50,10 +58,17 @@ impl ProtectorMetrics {
         &self.etcd
     }
 
-    pub(super) fn update(&self, cluster: &str, before: &Protection, now: &Protection) {
-        self.ready.get_or_create(&of_cluster(cluster)).set(now.is_ready.into());
+    pub(super) fn of_cluster(&self, cluster: &str, hosted_cluster: &str) -> ClusterMetrics {
+        let labels = vec![("cluster", cluster.into()), ("hosted_cluster", hosted_cluster.into())];
+        ClusterMetrics { problems: self.problems.clone(), ready: self.ready.clone(), labels }
+    }
+}
+
+impl ClusterMetrics {
+    pub(super) fn update(&self, before: &Protection, now: &Protection) {
+        self.ready.get_or_create(&self.labels).set(now.is_ready.into());
         for problem in now.problems.iter().chain(&before.problems) {
-            let labels = of_problem(cluster, problem.reason);
+            let labels = self.of_problem(problem.reason);
             let count = now.problems.iter().filter(|it| it.reason == problem.reason).count();
             if count == 0 {
                 self.problems.remove(&labels);
@@ -63,18 +78,14 @@ impl ProtectorMetrics {
         }
     }
 
-    pub(super) fn remove(&self, cluster: &str, last: &Protection) {
-        self.update(cluster, last, &Protection::default());
-        self.ready.remove(&of_cluster(cluster));
+    pub(super) fn remove(&self, last: &Protection) {
+        self.update(last, &Protection::default());
+        self.ready.remove(&self.labels);
     }
-}
 
-fn of_cluster(cluster: &str) -> Labels {
-    vec![("cluster", cluster.to_owned()), ("hosted_cluster", cluster.to_owned())]
-}
-
-fn of_problem(cluster: &str, reason: ProblemReason) -> Labels {
-    let mut labels = of_cluster(cluster);
-    labels.extend([("reason", reason.id()), ("severity", reason.severity().to_owned())]);
-    labels
+    fn of_problem(&self, reason: ProblemReason) -> Labels {
+        let mut labels = self.labels.clone();
+        labels.extend([("reason", reason.id()), ("severity", reason.severity().to_owned())]);
+        labels
+    }
 }

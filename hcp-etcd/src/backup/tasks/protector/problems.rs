@@ -11,21 +11,21 @@ use serde::{Deserialize, Serialize};
 
 use super::acceptance::follows_restore;
 use super::restorable::Obstacle;
+use crate::Report;
 use crate::backup::formats::manifest::SAVE_KEY;
-use crate::backup::{Backup, BackupError, Recording, Schedule};
+use crate::backup::{Backup, BackupError, NotReady, Recording, Schedule};
 use crate::diagnosis::{ClusterState, Diagnosis, Urgency, Verdict, Warning};
 use crate::time::{after, before};
-use crate::{DiscoveryError, Report};
-
-/// The time beyond two periods after which a proof is too old for readiness.
-const SLACK: Duration = Duration::from_secs(5);
 
 /// The state of a [`Protector`](super::Protector).
 #[non_exhaustive]
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Protection {
-    /// `true` while the changes reach the store.
+    /// `true` while the store can restore each write that is older than one period and five seconds.
     pub is_ready: bool,
+    /// The reason if the protector is not ready. [`ProblemReason::RecordingBehind`] has the details.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub not_ready: Option<NotReady>,
     /// All that needs attention.
     pub problems: Vec<Problem>,
     /// `true` after a stop, if the store has all writes from before it, and no backup was abandoned.
@@ -105,24 +105,49 @@ impl ProblemReason {
         }
     }
 
-    fn with(self, text: impl fmt::Display) -> Problem {
+    pub(super) fn with(self, text: impl fmt::Display) -> Problem {
         Problem { reason: self, text: text.to_string().trim_end().to_owned() }
     }
 }
 
+impl Default for Protection {
+    fn default() -> Self {
+        let not_ready = Some(NotReady::Starting);
+        Self { is_ready: false, not_ready, problems: Vec::new(), is_complete: false }
+    }
+}
+
 impl Protection {
-    pub(super) fn unconnected(error: &DiscoveryError) -> Self {
-        Self { problems: vec![ProblemReason::EtcdDown.with(error)], ..Self::default() }
+    /// Sets the readiness, its reason, and its problem. The protector has run `since` that time.
+    pub(super) fn judge_readiness(
+        &mut self,
+        recording: &Recording,
+        since: Timestamp,
+        now: Timestamp,
+    ) {
+        self.not_ready = recording.not_ready(now);
+        self.is_ready = self.not_ready.is_none();
+        self.problems.retain(|problem| problem.reason != ProblemReason::RecordingBehind);
+        let Some(why) = self.not_ready else { return };
+        let text = match (&recording.problem, recording.proved) {
+            (Some(error), _) => causes(error),
+            (None, Some(proved)) => format!("{why}; changes are recorded until {proved:.3}"),
+            (None, None) if recording.is_behind(since, now) => format!("still {why}"),
+            // A normal start must not raise a warning.
+            (None, None) => return,
+        };
+        self.problems.push(ProblemReason::RecordingBehind.with(text));
     }
 }
 
 impl Seen {
+    /// Returns all problems but that of the readiness.
     pub(super) fn judge(
         &self,
         schedule: &Schedule,
         period: Duration,
         now: Timestamp,
-    ) -> Protection {
+    ) -> Vec<Problem> {
         use ProblemReason as Reason;
         let diagnosis = self.report.as_ref().map(|report| &report.diagnosis);
         let mut problems = of_data(diagnosis, self.newest.as_ref());
@@ -151,22 +176,7 @@ impl Seen {
         }));
         problems
             .extend(self.obstacle.iter().map(|obstacle| Reason::BackupIncomplete.with(obstacle)));
-        let Recording { proved, problem, .. } = &self.recording;
-        let is_ready = problem.is_none()
-            && proved.is_some_and(|proved| now < after(proved, period * 2 + SLACK));
-        if is_late || problem.is_some() {
-            let why = problem.as_deref().map_or_else(
-                || {
-                    "for more than 2 minutes, the continuous backup has not confirmed that all \
-                     changes are stored, so the latest writes may not be restorable; it keeps \
-                     trying by itself"
-                        .to_owned()
-                },
-                causes,
-            );
-            problems.push(Reason::RecordingBehind.with(why));
-        }
-        Protection { is_ready, problems, is_complete: false }
+        problems
     }
 }
 
@@ -247,10 +257,32 @@ mod tests {
             recording,
             since: now,
         };
-        let state = seen.judge(&Schedule::default(), Duration::from_secs(5), now);
+        let problems = seen.judge(&Schedule::default(), Duration::from_secs(5), now);
+        let mut state = Protection { problems, ..Protection::default() };
+        state.judge_readiness(&seen.recording, now, now);
         let [problem] = &state.problems[..] else { panic!("{state:?}") };
         assert_eq!(problem.reason, ProblemReason::BackupFailed);
         assert!(state.is_ready && problem.text.contains("deletions are forbidden"));
+    }
+
+    #[test]
+    fn the_end_of_the_readiness_is_a_problem_until_the_next_proof() {
+        let at = |second| Timestamp::from_second(second).unwrap();
+        let mut state = Protection::default();
+        for (proved, now, not_ready, problems) in [
+            (None, 60, Some(NotReady::Starting), 0),
+            (None, 121, Some(NotReady::Starting), 1),
+            (Some(130), 139, None, 0),
+            (Some(130), 140, Some(NotReady::Behind), 1),
+            (Some(130), 141, Some(NotReady::Behind), 1),
+            (Some(141), 142, None, 0),
+        ] {
+            let (proved, period) = (proved.map(at), Duration::from_secs(5));
+            let recording = Recording { proved, period, ..Recording::default() };
+            state.judge_readiness(&recording, at(0), at(now));
+            assert_eq!((state.not_ready, state.problems.len()), (not_ready, problems), "{now}");
+            assert_eq!(state.is_ready, not_ready.is_none());
+        }
     }
 
     #[test]

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
+use tokio::sync::Semaphore;
 use tokio::sync::watch::Receiver;
 use tokio::time::{Instant, sleep};
 use tracing::warn;
@@ -10,7 +12,7 @@ use super::change::EtcdState;
 use crate::backup::formats::settings::Settings;
 use crate::backup::history::census::{KeyCount, is_mass_deletion};
 use crate::backup::tasks::allowance::Allowance;
-use crate::backup::tasks::continuous::{PERIODS, usable_period};
+use crate::backup::tasks::continuous::PERIODS;
 use crate::backup::{Backup, Recording};
 use crate::clock::{Clock as _, SystemClock};
 use crate::grpc::Client;
@@ -19,9 +21,14 @@ use crate::topology::MemberName;
 
 /// A count delays the writes of a member, so a larger etcd is not counted in each period.
 const KEYS_PER_PERIOD: u64 = 20_000;
+/// The longest period for which idle connections stay open.
+const KEEPS_CONNECTIONS: Duration = Duration::from_secs(60);
+
+type Throttle = Box<dyn Fn() -> BoxFuture<'static, ()> + Send + Sync>;
 
 pub(super) struct ChangeChecks {
-    period: Duration,
+    pub(super) period: Duration,
+    pub(super) throttle: Option<Throttle>,
     /// A recorder with a problem cannot reach etcd or the store, or is taking a backup itself.
     pub(super) recording: Option<Receiver<Recording>>,
     allowance: Allowance,
@@ -34,9 +41,10 @@ pub(super) struct ChangeChecks {
 }
 
 impl ChangeChecks {
-    pub(super) fn new(period: Duration) -> Self {
+    pub(super) fn new() -> Self {
         Self {
-            period: usable_period(period),
+            period: Duration::from_secs(5),
+            throttle: None,
             recording: None,
             allowance: Allowance::default(),
             until_count: 0,
@@ -46,7 +54,12 @@ impl ChangeChecks {
     }
 
     /// Waits until etcd has a change that this backup lacks, and another backup is allowed.
-    pub(super) async fn until_change(&mut self, mut client: Client, newest: Backup) -> EtcdState {
+    pub(super) async fn until_change(
+        &mut self,
+        mut client: Client,
+        newest: Backup,
+        permits: &Semaphore,
+    ) -> EtcdState {
         loop {
             sleep(self.period).await;
             if self.recording.as_ref().is_some_and(|state| state.borrow().problem.is_some())
@@ -54,7 +67,14 @@ impl ChangeChecks {
             {
                 continue;
             }
-            match Box::pin(self.read(&client, &newest)).await {
+            let _permit = permits.acquire().await;
+            if let Some(turn) = &self.throttle {
+                turn().await;
+            }
+            let is_rare = self.period > KEEPS_CONNECTIONS;
+            let reading = Box::pin(self.read(&client, &newest));
+            let state = if is_rare { client.briefly(reading).await } else { reading.await };
+            match state {
                 Some(state) if state.change_since(&newest).is_some() => return state,
                 Some(_) => {}
                 // The members may have moved. The next backup reports an etcd that stays away.
