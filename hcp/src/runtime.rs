@@ -20,7 +20,7 @@
 //! To choose clusters by their labels, use a [`Config`]. To look only once, use a [`StatusQuery`].
 //!
 //! The address serves a status page at `/`, its data at `/status.json`, and `/metrics`, `/livez` and `/readyz`. It has no
-//! authentication. Alert on the metric `hcp_problems`, which counts the problems of each cluster by their [`Reason`].
+//! authentication, and the page answers only to `localhost`, IP addresses and [`Config::page_hosts`]. Alert on the metric `hcp_problems`, which counts the problems of each cluster by their [`Reason`].
 //! [`Config::metrics`] adds an address without the page.
 //!
 //! The runtime sends at most 100 requests a second to the API server; see
@@ -47,14 +47,15 @@ mod tasks;
 #[cfg(test)]
 #[path = "runtime/tests/log.rs"]
 mod test_log;
+mod unfinished;
 
 use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
+use futures_util::{FutureExt as _, StreamExt as _};
 use hcp_core::with_time_limit;
 use hcp_etcd::EtcdMetrics;
 use hcp_etcd::backup::{BackupStore, Schedule};
@@ -73,6 +74,7 @@ use self::http::admin;
 use self::http::listener::MetricsListener;
 use self::http::metrics::StatusMetrics;
 use self::http::routes::{Live, Routes};
+use self::http::store_probe::StoreProbe;
 use self::limit::{Priority, RequestLimit};
 use self::read::details::Inspection;
 use self::status::command::KnownStore;
@@ -99,6 +101,7 @@ pub use self::status::{
     Omission, Part, PoolStatus, ProblemEvidence, ProblemStatus, RecoveryStatus, Seen, Share,
     SharedProblem, StandbyStatus, StatusNotice, UserView,
 };
+pub use self::unfinished::UnfinishedWork;
 pub use crate::incidents::{Reason, Severity};
 
 type Error = Box<dyn std::error::Error + Send + Sync>;
@@ -177,7 +180,7 @@ impl Runtime {
     }
 
     /// Repairs the etcd of each cluster, as [`Monitor`](hcp_etcd::Monitor) does. Snapshots go to a directory below `directory`. At most ten clusters
-    /// replace members at the same time.
+    /// replace members at the same time. The old volumes are [kept](Self::with_kept_volumes).
     #[must_use]
     pub fn with_etcd_repairs(mut self, directory: impl Into<PathBuf>) -> Self {
         self.config.directory = Some(directory.into());
@@ -267,11 +270,25 @@ impl Runtime {
     }
 
     /// Works until `stop` is cancelled. Serves the status page and the metrics at `admin` meanwhile.
+    /// Work that is left at the stop is logged; [`try_run`](Self::try_run) returns it.
     pub fn run(self, admin: TcpListener, stop: CancellationToken) -> BoxFuture<'static, ()> {
+        let ended = self.try_run(admin, stop);
+        ended.map(|ended| ended.unwrap_or_else(|left| tracing::warn!("{left}"))).boxed()
+    }
+
+    /// Does the same as [`run`](Self::run).
+    ///
+    /// # Errors
+    /// [`UnfinishedWork`] if the stop has abandoned work, or has left writes unrecorded.
+    pub fn try_run(
+        self,
+        admin: TcpListener,
+        stop: CancellationToken,
+    ) -> BoxFuture<'static, Result<(), UnfinishedWork>> {
         Box::pin(self.work(admin, stop))
     }
 
-    async fn work(self, admin: TcpListener, stop: CancellationToken) {
+    async fn work(self, admin: TcpListener, stop: CancellationToken) -> Result<(), UnfinishedWork> {
         let Self {
             client,
             mut config,
@@ -308,10 +325,7 @@ impl Runtime {
         let (recorder, writing) =
             Recorder::new(client.clone(), Arc::clone(&board), Arc::clone(&cause_log));
         tasks.spawn(writing);
-        let keeper = config
-            .etcd
-            .keep_volumes
-            .then(|| volumes::task(client.clone(), clusters.clone(), recorder.clone()));
+        let keeper = volumes::task(&client, &config, &clusters, &recorder);
         own_tasks
             .extend(proxy.into_iter().flat_map(|proxy| proxy.tasks(&client, &board, &clusters)));
         own_tasks.extend(tasks::inside::task(&client, &config, &board));
@@ -328,13 +342,14 @@ impl Runtime {
             reads_user_view: false,
             step: PAGE_STEP,
         };
-        let live = Live { board: Arc::clone(&board), registry, inspection, context: context_name };
+        let (context, store_probe) = (context_name, StoreProbe::default());
+        let live = Live { board: Arc::clone(&board), registry, inspection, context, store_probe };
         let routes = Arc::new(Routes::Live(Box::new(live)));
         own_tasks.extend(metrics_listener.map(|listener| listener.task(Arc::clone(&routes))));
         for (scope, work) in own_tasks.into_iter().chain(keeper) {
             tasks.spawn(supervise(Arc::clone(&board), Owner::Process, scope, stop.clone(), work));
         }
-        tasks.spawn(admin::serve(admin, routes, stop.clone()));
+        tasks.spawn(admin::serve(admin, routes, config.page_hosts.clone(), stop.clone()));
 
         // Readiness waits for these two lists.
         let mut cluster_events =
@@ -374,6 +389,8 @@ impl Runtime {
         // This asks the tasks of all clusters to end. Dropping the set ends those that do not listen.
         drop(roster);
         let _ = timeout(SHUTDOWN_GRACE, async { while tasks.join_next().await.is_some() {} }).await;
+        let left = UnfinishedWork { tasks: tasks.len(), ..board.unfinished_backups() };
+        if left == UnfinishedWork::default() { Ok(()) } else { Err(left) }
     }
 }
 

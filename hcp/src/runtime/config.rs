@@ -32,7 +32,7 @@ use super::limit::LOWEST_LIMIT;
 /// In each list, a cluster gets the first rule whose selector matches the labels of its `HostedCluster`.
 ///
 /// ```yaml
-/// listen: 0.0.0.0:8080
+/// metrics: {listen: 0.0.0.0:8081}
 /// directory: /var/lib/hcp
 /// store: {url: "s3://etcd-backups", region: eu-central-1}
 /// repairs:
@@ -46,6 +46,9 @@ use super::limit::LOWEST_LIMIT;
 pub struct Config {
     /// The address of the status page and the metrics. The host binds it. Default: `127.0.0.1:8080`.
     pub listen: SocketAddr,
+    /// The DNS names under which people open the status page. It always answers to `localhost` and
+    /// to IP addresses. Default: none.
+    pub page_hosts: Vec<String>,
     /// A second address, with only the metrics and the probes. Default: none.
     pub metrics: Option<MetricsConfig>,
     /// The limit for requests to the API server, at least 10. Leases do not count, and repairs do
@@ -92,8 +95,9 @@ pub struct EtcdConfig {
     /// The number of clusters that replace members at the same time. If more need it, they probably have a common cause, such as a
     /// storage outage, and new volumes would not help. Default: 10.
     pub parallel_replacements: u16,
-    /// Keeps the old volumes of replaced members in all clusters, also if HyperShift repairs. Default: `false`.
-    pub keep_volumes: bool,
+    /// Keeps the old volumes of replaced members, also if HyperShift repairs. `true` does so in all
+    /// clusters, and `false` in none. Default: in the clusters that [`Config::repairs`] selects.
+    pub keep_volumes: Option<bool>,
 }
 
 /// A configuration that cannot be used.
@@ -128,6 +132,7 @@ impl Default for Config {
     fn default() -> Self {
         Self {
             listen: (Ipv4Addr::LOCALHOST, 8080).into(),
+            page_hosts: Vec::new(),
             metrics: None,
             requests_per_second: 100,
             directory: None,
@@ -152,7 +157,7 @@ impl Default for EtcdConfig {
             full_probes: false,
             access: Access::Auto,
             parallel_replacements: 10,
-            keep_volumes: false,
+            keep_volumes: None,
         }
     }
 }

@@ -52,7 +52,7 @@ pub(crate) enum Job {
     Probe,
     /// Does the same for an etcd with repairs.
     Repair,
-    /// Compares the members of a healthy etcd.
+    /// Compares the members of a healthy etcd with each other, or with the newest backup.
     Comparison,
     /// Reads the claims and certificates of an etcd.
     Survey,

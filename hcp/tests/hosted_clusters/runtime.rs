@@ -4,6 +4,7 @@ mod alerts;
 mod browser;
 mod dead_node;
 mod deploy;
+mod extra_backups;
 mod good_conditions;
 mod http;
 mod incidents;

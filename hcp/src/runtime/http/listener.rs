@@ -4,15 +4,13 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 
+use hcp_etcd::ProbeServer;
 use hcp_metrics::proxy::{BearerToken, ServerTls};
 use http::header::WWW_AUTHENTICATE;
 use http::{HeaderValue, Request, Response, StatusCode};
-use hyper::body::Incoming;
-use tokio::net::{TcpListener, TcpStream};
-use tokio_rustls::TlsAcceptor;
+use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
-use super::admin;
 use super::routes::{Routes, TEXT, response};
 use crate::causes::causes;
 use crate::runtime::status::problem::Scope;
@@ -56,27 +54,20 @@ impl MetricsListener {
         let listener = TcpListener::bind(self.address).await.map_err(|error| {
             format!("cannot listen on {}: {error}; change metrics.listen", self.address)
         })?;
-        admin::accept(listener, stop, |stream| self.clone().converse(stream, Arc::clone(&routes)))
-            .await;
+        let mut server = ProbeServer::new(listener);
+        if let Some(certificate) = self.certificate.clone() {
+            server = server.with_tls(move || certificate.config());
+        }
+        let answer = move |request| self.clone().answer(request, Arc::clone(&routes));
+        stop.run_until_cancelled(server.serve(answer)).await;
         Ok(())
     }
 
-    async fn converse(self, stream: TcpStream, routes: Arc<Routes>) {
-        let answer = |request| self.answer(request, &routes);
-        let Some(certificate) = &self.certificate else {
-            return admin::converse(stream, answer).await;
-        };
-        match TlsAcceptor::from(certificate.config()).accept(stream).await {
-            Ok(stream) => admin::converse(stream, answer).await,
-            Err(error) => tracing::debug!(%error, "a TLS handshake for metrics has failed"),
-        }
-    }
-
-    fn admits(&self, request: &Request<Incoming>) -> bool {
+    fn admits(&self, request: &Request<()>) -> bool {
         self.token.as_ref().is_none_or(|token| token.is_in(request.headers()))
     }
 
-    async fn answer(&self, request: Request<Incoming>, routes: &Routes) -> Response<String> {
+    async fn answer(self, request: Request<()>, routes: Arc<Routes>) -> Response<String> {
         match request.uri().path() {
             // The kubelet sends no token, so the probes need none.
             "/metrics" if !self.admits(&request) => {

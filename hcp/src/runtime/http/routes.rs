@@ -8,6 +8,7 @@ use prometheus_client::encoding::text::encode;
 use prometheus_client::registry::Registry;
 
 use super::page::{self, Filter};
+use super::store_probe::StoreProbe;
 use crate::runtime::read::details::Inspection;
 use crate::runtime::status::FleetStatus;
 use crate::runtime::tasks::board::Board;
@@ -32,6 +33,7 @@ pub(crate) struct Live {
     pub(crate) inspection: Inspection,
     /// The context that the commands on the page name.
     pub(crate) context: Option<String>,
+    pub(crate) store_probe: StoreProbe,
 }
 
 impl Routes {
@@ -64,20 +66,25 @@ impl Routes {
                 encode(&mut text, &live.registry)
                     .map_or_else(|error| failed(&error), |()| ok(METRICS, text))
             }
-            ["readyz"] if matches!(self, Self::Live(live) if !live.board.is_complete()) => {
-                response(
-                    StatusCode::SERVICE_UNAVAILABLE,
-                    TEXT,
-                    "the hosted clusters or node pools are not read yet; see /\n",
-                )
-            }
-            ["livez" | "readyz"] => ok(TEXT, "ok\n"),
+            ["readyz"] => match self.why_not_ready().await {
+                Some(reason) => response(StatusCode::SERVICE_UNAVAILABLE, TEXT, reason),
+                None => ok(TEXT, "ok\n"),
+            },
+            ["livez"] => ok(TEXT, "ok\n"),
             _ => response(
                 StatusCode::NOT_FOUND,
                 TEXT,
                 "try /, /status.json, /clusters/NAMESPACE/NAME, /metrics, /livez or /readyz\n",
             ),
         }
+    }
+
+    async fn why_not_ready(&self) -> Option<&'static str> {
+        let Self::Live(live) = self else { return None };
+        if !live.board.is_complete() {
+            return Some("the hosted clusters or node pools are not read yet; see /\n");
+        }
+        live.store_probe.obstacle(live.inspection.store.as_ref()?).await
     }
 
     async fn cluster(

@@ -17,6 +17,7 @@ use tokio::sync::watch::Receiver;
 
 use crate::causes::causes;
 use crate::incidents::certificates::{self, Certificate};
+use crate::runtime::UnfinishedWork;
 use crate::runtime::cluster::{cluster_of, id};
 use crate::runtime::config::Config;
 use crate::runtime::status::command::KnownStore;
@@ -59,6 +60,9 @@ pub(crate) struct Notes {
     pub(crate) takes_whole_backups: bool,
     pub(crate) backup: Option<Receiver<Option<Backup>>>,
     pub(crate) backup_problem: Option<Receiver<Option<Arc<BackupError>>>>,
+    pub(crate) abandoned_backup: Option<Receiver<bool>>,
+    /// `true` if a rule asks for a continuous backup, even if that could not begin.
+    pub(crate) must_record: bool,
     /// The state of the recorder, and the time of its start.
     pub(crate) recording: Option<(Receiver<Recording>, Timestamp)>,
     pub(crate) drills: Option<Receiver<DrillState>>,
@@ -101,7 +105,7 @@ impl Notes {
             Scope::BackupScheduler => {
                 (self.schedule, self.backup, self.backup_problem) = (None, None, None);
                 (self.takes_whole_backups, self.recording) = (false, None);
-                self.drills = None;
+                (self.abandoned_backup, self.must_record, self.drills) = (None, false, None);
             }
             Scope::PoolController => {
                 self.failures.0.retain(|scope, _| !matches!(scope, Scope::NodePool(_)));
@@ -176,6 +180,22 @@ impl Board {
     /// Does the same for a task of the whole process.
     pub(crate) fn report_own(&self, scope: &Scope, problem: Option<String>) {
         self.own().set(scope, problem);
+    }
+
+    /// Returns the work that the backup tasks have left. Call this after they have ended.
+    pub(crate) fn unfinished_backups(&self) -> UnfinishedWork {
+        let mut left = UnfinishedWork::default();
+        for (cluster, notes) in self.notes().iter() {
+            if notes.abandoned_backup.as_ref().is_some_and(|abandoned| *abandoned.borrow()) {
+                left.abandoned_backups.push(cluster.clone());
+            }
+            let recording = notes.recording.as_ref();
+            if notes.must_record && !recording.is_some_and(|(state, _)| state.borrow().is_complete)
+            {
+                left.unrecorded_writes.push(cluster.clone());
+            }
+        }
+        left
     }
 
     /// Changes the notes of a cluster.

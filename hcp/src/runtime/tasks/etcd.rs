@@ -1,10 +1,13 @@
 //! The tasks that watch, repair and back up the etcd of one cluster.
 
+use std::convert::Infallible;
 use std::sync::Arc;
 
 use futures_util::FutureExt as _;
-use futures_util::future::{BoxFuture, OptionFuture, join};
-use hcp_etcd::backup::{Backup, BackupStore, Backups, Drills, Recorder as ChangeRecorder};
+use futures_util::future::{BoxFuture, join};
+use hcp_etcd::backup::{
+    Backup, BackupStore, Backups, Drills, Recorder as ChangeRecorder, Supervisor,
+};
 use hcp_etcd::kube::{HostedEtcd, LeaseLogbook, PodMembers};
 use hcp_etcd::recovery::{ClusterApi, Depth, Executor, MemberControl};
 use hcp_etcd::{Client, Clock as _, ClusterState, Monitor, MonitorConfig, Report, SystemClock};
@@ -26,6 +29,8 @@ use crate::runtime::status::row::EtcdWatch;
 
 /// The number of probes between two looks at the claims and certificates. That is half an hour by default.
 const SETUP_EVERY: u32 = 60;
+/// The number of probes between two checks for an extra backup, without a recording. That is ten minutes by default.
+const CHECK_EVERY: u32 = 20;
 
 /// The parts that the tasks of one cluster share.
 pub(crate) struct EtcdTask {
@@ -146,7 +151,6 @@ impl EtcdTask {
         rule: &RepairRule,
     ) -> Result<Monitor<Client, PodMembers>, Error> {
         let directory = self.context.config.directory.as_ref().ok_or("repairs need a directory")?;
-        let is_encrypted = self.context.store.as_ref().is_some_and(BackupStore::has_recipients);
         let executor =
             Executor::new(client.clone(), etcd.members(), directory.join(etcd.namespace()))
                 .with_logbook(Arc::new(LeaseLogbook::new(
@@ -154,7 +158,6 @@ impl EtcdTask {
                     etcd.namespace(),
                 )))
                 .with_policy(rule.policy())
-                .with_temporary_snapshots(is_encrypted)
                 .with_permits(Arc::clone(&self.context.replacements));
         let (recorder, cluster) = (self.context.recorder.clone(), Arc::clone(&self.cluster));
         Ok(Monitor::recovering(executor).with_listener(move |plan| recorder.repair(&cluster, plan)))
@@ -227,7 +230,10 @@ impl EtcdTask {
         let Context { config, store, board, starts, recording_starts, .. } = &*self.context;
         let rule = &config.backups[rule];
         let starts = if rule.continuous.is_some() { recording_starts } else { starts };
-        board.note(&self.cluster.id, |notes| notes.takes_whole_backups = rule.whole);
+        board.note(&self.cluster.id, |notes| {
+            notes.takes_whole_backups = rule.whole;
+            notes.must_record = rule.continuous.is_some();
+        });
         let connecting = async {
             self.until_runbook(false).await;
             self.connect(starts).await.map(|(connection, _turn)| connection.client.clone())
@@ -245,36 +251,30 @@ impl EtcdTask {
             let filter =
                 self.context.cause_log.filter(&self.cluster, "the continuous backup is suspended");
             let recorder = recorder.with_log_filter(filter);
-            Box::new(recorder.keeping(time).with_metrics(&self.context.metrics))
+            recorder.keeping(time).with_metrics(&self.context.metrics)
         });
         let drills = rule.drill.map(|schedule| {
-            Box::new(
-                Drills::new(store.clone(), self.cluster.id.clone(), schedule)
-                    .with_permits(Arc::clone(&self.context.drills))
-                    .with_metrics(&self.context.metrics, client.topology().name()),
-            )
+            Drills::new(store.clone(), self.cluster.id.clone(), schedule)
+                .with_permits(Arc::clone(&self.context.drills))
+                .with_metrics(&self.context.metrics, client.topology().name())
         });
         let backups = self.scheduler(store, client, rule);
         board.note(&self.cluster.id, |notes| {
             notes.schedule = Some(rule.schedule);
             notes.backup = Some(backups.subscribe());
             notes.backup_problem = Some(backups.problem());
+            notes.abandoned_backup = Some(backups.abandoned());
             notes.recording = recorder.as_ref().map(|it| (it.subscribe(), SystemClock.now()));
-            notes.drills = drills.as_deref().map(Drills::subscribe);
+            notes.drills = drills.as_ref().map(Drills::subscribe);
         });
         let (newest, stop) = (backups.subscribe(), stop.child_token());
-        // Boxed, so that a cluster without them does not need their memory.
-        let recording = recorder.map(|recorder| recorder.run(stop.clone()).boxed());
-        let drilling = drills.map(|drills| drills.run(stop.clone()).boxed());
-        let others = join(OptionFuture::from(recording), OptionFuture::from(drilling));
-        let others = after_first_backup(others.map(drop), newest.clone(), stop.clone());
         let abandon = CancellationToken::new();
-        let backups = backups.with_graceful_stop(stop.clone());
-        let mut run = join(backups.run(abandon.clone()), others).map(drop).boxed();
+        let mut run =
+            Supervisor::new(backups, recorder, drills).with_abort(abandon.clone()).run(&stop);
         tokio::select! {
             biased;
             () = self.until_runbook(true) => stop.cancel(),
-            () = self.record_backups(newest) => return Ok(()),
+            never = self.record_backups(newest) => match never {},
             () = &mut run => return Ok(()),
         }
         abandon.cancel();
@@ -296,7 +296,14 @@ impl EtcdTask {
 
     fn scheduler(&self, store: &BackupStore, client: Client, rule: &BackupRule) -> Backups {
         let (recorder, cluster) = (self.context.recorder.clone(), Arc::clone(&self.cluster));
+        let probes = if rule.continuous.is_some() { 1 } else { CHECK_EVERY };
+        let limit = Arc::clone(&self.context.limit);
         let backups = Backups::new(store.clone(), self.cluster.id.clone(), client)
+            .with_change_checks(self.context.config.etcd.interval.saturating_mul(probes))
+            .with_check_throttle(move || {
+                let limit = Arc::clone(&limit);
+                async move { limit.turn(Job::Comparison).await }
+            })
             .with_schedule(rule.schedule)
             .with_retention(rule.retention.clone())
             .with_permits(Arc::clone(&self.context.backups))
@@ -320,7 +327,7 @@ impl EtcdTask {
     }
 
     /// Records each backup that is taken from now on.
-    async fn record_backups(&self, mut newest: Receiver<Option<Backup>>) {
+    async fn record_backups(&self, mut newest: Receiver<Option<Backup>>) -> Infallible {
         let mut last = SystemClock.now();
         while newest.changed().await.is_ok() {
             let backup = newest.borrow_and_update().clone();
@@ -329,6 +336,8 @@ impl EtcdTask {
                 self.context.recorder.backup(&self.cluster, &backup);
             }
         }
+        // The scheduler has ended, but the recorder may still be storing the last writes.
+        std::future::pending().await
     }
 }
 
@@ -341,16 +350,4 @@ fn job_of_probe(probe: Job, state: Option<ClusterState>, depth: Depth) -> Option
         return Some(Job::Comparison);
     }
     None
-}
-
-/// Otherwise, all recorders of a new process would take a backup at once, and a drill would find none.
-async fn after_first_backup(
-    work: impl Future<Output = ()>,
-    mut newest: Receiver<Option<Backup>>,
-    stop: CancellationToken,
-) {
-    let has_backup = async { newest.wait_for(Option::is_some).await.is_ok() };
-    if stop.run_until_cancelled(has_backup).await == Some(true) {
-        work.await;
-    }
 }
