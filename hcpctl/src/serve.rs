@@ -9,7 +9,7 @@ use hcp::runtime::{Config, DumpFiles, MetricsConfig, Runtime};
 use tokio::net::TcpListener;
 
 use crate::cluster::Kube;
-use crate::exit::Exit;
+use crate::exit::{Finding, Findings};
 use crate::output::{Output, note};
 use crate::service::{self, Service};
 
@@ -24,6 +24,9 @@ pub(crate) struct Serve {
     /// Also serve the metrics and probes on this port, without the status page [default: `metrics.listen` of the configuration]
     #[arg(long, value_name = "PORT", conflicts_with = "file")]
     metrics_port: Option<u16>,
+    /// Use the store's directory as a new store, although the store that was there is gone
+    #[arg(long, requires = "config")]
+    new_store: bool,
     /// Show a dump or a must-gather, as `status -f` does, and connect to nothing
     #[arg(long, short = 'f', value_name = "PATH")]
     file: Vec<PathBuf>,
@@ -33,11 +36,11 @@ pub(crate) struct Serve {
 }
 
 impl Serve {
-    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         output.only_text()?;
         let service = Service::new()?;
         if kube.namespace.is_some() {
-            return Err(Exit::Usage.because(
+            return Err(Finding::Usage.because(
                 "serve works in all namespaces; leave out -n; to choose the \
                     clusters that are backed up or repaired, use the label selectors in the \
                     --config file",
@@ -51,11 +54,15 @@ impl Serve {
         }
         if !self.file.is_empty() {
             let files = DumpFiles::read_all(&self.file, self.at)?;
-            return show(files, listen(&config).await?, service).await;
+            return show(files, &config, service).await;
+        }
+        if let Some(store) = &mut config.store {
+            store.new_store = self.new_store;
+            crate::store::add_variables(store)?;
         }
         let management = kube.connect().await?;
         let runtime = Runtime::from_config(management.client.clone(), &config)?;
-        let runtime = runtime.with_context_name(kube.context.clone());
+        let runtime = runtime.with_context_name(management.context.clone());
         let listener = listen(&config).await?;
         note(format!(
             "management cluster: {management}\nstatus page: http://{}/",
@@ -65,10 +72,11 @@ impl Serve {
             let scheme = if proxy.certificate_file.is_some() { "https" } else { "http" };
             note(format!("targets for Prometheus: {scheme}://{}/targets", proxy.listen));
         }
-        let running = runtime.with_root_registry(service::registry()).run(listener, service.stop());
+        let running =
+            runtime.with_root_registry(service::registry()).try_run(listener, service.stop());
         let work = async {
-            running.await;
-            Ok(Exit::Done)
+            running.await.map_err(|left| Finding::Unfinished.because(left.to_string()))?;
+            Ok(Findings::NONE)
         };
         service.run(work, async || ()).await
     }
@@ -84,12 +92,13 @@ async fn listen(config: &Config) -> Result<TcpListener> {
     TcpListener::bind(config.listen).await.with_context(failed)
 }
 
-async fn show(files: DumpFiles, listener: TcpListener, service: Service) -> Result<Exit> {
+async fn show(files: DumpFiles, config: &Config, service: Service) -> Result<Findings> {
+    let listener = listen(config).await?;
     note(format!("status page: http://{}/", listener.local_addr()?));
-    let serving = files.serve(listener, service.stop());
+    let serving = files.serve_as(config.page_hosts.clone(), listener, service.stop());
     let work = async {
         serving.await;
-        Ok(Exit::Done)
+        Ok(Findings::NONE)
     };
     service.run(work, async || ()).await
 }

@@ -7,21 +7,25 @@
 pub(crate) mod allocator;
 pub(crate) mod log;
 mod process;
+pub(crate) mod protector;
 
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
 use tokio::net::TcpListener;
+use tokio::task::JoinSet;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::process::registry;
-use crate::exit::Exit;
+use crate::exit::{Finding, Findings};
 use crate::signal::{Hangups, Terminations};
 
-/// The time for running work after SIGTERM. By default, Kubernetes kills a pod after 30 seconds.
-const STOP_LIMIT: Duration = Duration::from_secs(25);
+/// The time for running work after SIGTERM. The shutdown of the runtime may take another second.
+const STOP_LIMIT: Duration = Duration::from_secs(23);
+/// Keeps the promise of 25 seconds. By default, Kubernetes kills a pod after 30 seconds.
+const EXIT_LIMIT: Duration = Duration::from_millis(24_500);
 
 /// A command that runs until somebody stops it.
 pub(crate) struct Service {
@@ -46,10 +50,12 @@ impl Service {
     /// Runs `work`, which must end after the [stop](Self::stop). SIGHUP calls `reload`.
     pub(crate) async fn run(
         mut self,
-        work: impl Future<Output = Result<Exit>>,
+        work: impl Future<Output = Result<Findings>>,
         mut reload: impl AsyncFnMut(),
-    ) -> Result<Exit> {
+    ) -> Result<Findings> {
         let mut terminations = Terminations::listen()?;
+        let mut watchdog = JoinSet::new();
+        watchdog.spawn(exit_in_time(Terminations::listen()?));
         let reloading = async {
             loop {
                 self.hangups.next().await;
@@ -66,13 +72,12 @@ impl Service {
             self.stop.cancel();
             tokio::select! {
                 () = sleep(STOP_LIMIT) => {
-                    tracing::warn!(
+                    Err(Finding::Unfinished.because(format!(
                         "exiting although a task, such as a backup, a repair or a scrape, has not \
                          ended within {STOP_LIMIT:?}; the next start resumes unfinished work by itself"
-                    );
-                    Ok(Exit::Done)
+                    )))
                 }
-                () = terminations.next() => Err(Exit::Interrupted
+                () = terminations.next() => Err(Finding::Interruption
                     .because("interrupted; the next start resumes unfinished work")),
             }
         };
@@ -83,6 +88,17 @@ impl Service {
             ended = Box::pin(work) => ended,
         }
     }
+}
+
+/// Ends the process after a signal, even if a hung mount blocks the main thread, as a clean-up can.
+async fn exit_in_time(mut terminations: Terminations) {
+    terminations.next().await;
+    // Unlike a task, a thread outlasts the shutdown of the runtime.
+    std::thread::spawn(|| {
+        std::thread::sleep(EXIT_LIMIT);
+        log::note("error: exiting without the clean-up, because a file system does not answer");
+        std::process::exit(Findings::from(Finding::Unfinished).exit_status().into());
+    });
 }
 
 /// Binds the address of `--listen`.

@@ -4,22 +4,18 @@ use std::net::SocketAddr;
 use std::slice::from_ref;
 use std::time::Duration;
 
-use anyhow::{Context as _, Result};
-use hcp::etcd::backup::{MetricsEndpoint, Moment, Protection, Recorder, Recording};
-use hcp::etcd::recovery::Depth;
-use hcp::etcd::{Clock as _, EtcdMetrics, SystemClock};
-use tokio::sync::watch::{Receiver, Sender};
-use tokio_util::sync::CancellationToken;
+use anyhow::Result;
+use hcp::etcd::backup::{Moment, Protector};
 
 use super::rows;
 use crate::cluster::Kube;
 use crate::endpoints::Endpoints;
 use crate::etcd::target::Place;
-use crate::exit::{Exit, causes};
+use crate::exit::{Finding, Findings};
 use crate::output::{Output, note};
 use crate::progress::during;
-use crate::service::log::log;
-use crate::service::{self, Service};
+use crate::service::Service;
+use crate::service::protector::{narrated, with_probes};
 use crate::store::Store;
 use crate::time::duration;
 
@@ -57,7 +53,7 @@ pub(crate) struct Fold {
 }
 
 impl Record {
-    pub(crate) async fn run(mut self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(crate) async fn run(mut self, kube: &Kube, output: Output) -> Result<Findings> {
         output.only_text()?;
         let service = Service::new()?;
         let is_on_kubernetes = self.place.is_stateful_set() || !kube.is_free_name(&self.cluster);
@@ -75,87 +71,32 @@ impl Record {
             (cluster.to_string(), self.place.route.etcd(&management, &cluster).await?.client()?)
         };
         let store = self.store.create()?;
-        let mut registry = service::registry();
-        let metrics = EtcdMetrics::register(registry.sub_registry_with_prefix("hcp_etcd"));
-        let recorder = Recorder::new(store, &name, client.clone())
-            .with_period(self.period)
-            .keeping(self.keep)
-            .with_renewed_base()
-            .finishing_backups()
-            .with_metrics(&metrics);
-        let mut listener = None;
-        if let Some(address) = self.listen {
-            let bound = listener.insert(service::listen(address).await?);
-            log(format!("metrics: http://{}/metrics", bound.local_addr()?));
-        }
-        let readiness = Sender::default();
-        let endpoint = MetricsEndpoint::new(registry, readiness.subscribe());
-        let states = recorder.subscribe();
+        let protector = Protector::recording_only(store.clone(), &name, client)
+            .with_recording(self.period, self.keep);
+        let protector = with_probes(protector, self.listen).await?;
+        let (states, recording) = (protector.subscribe(), protector.recording());
         let stop = service.stop();
         let work = async {
-            tokio::select! {
-                ended = record(recorder, stop) => ended,
-                never = narrate(&name, states, &readiness) => never,
-                never = endpoint.serve(listener) => match never {},
-            }
+            Box::pin(protector.run(stop)).await?;
+            let state = recording.borrow().clone();
+            let Some(time) = state.proved else {
+                return Err(Finding::Failure.because("nothing was recorded"));
+            };
+            note(format!("recorded until {time:.3}, revision {}", state.revision));
+            Ok(())
         };
-        // A probe reads the files. A recorder that has its connection probes only once a minute.
-        let reload = async || drop(Box::pin(client.observe(Depth::Status)).await);
-        Box::pin(service.run(work, reload)).await
+        let work = narrated(work, states, &store, &name, Some("; press Ctrl-C to stop"));
+        Box::pin(service.run(work, async || ())).await
     }
-}
-
-/// Records until the stop, and says if the store has all writes from before the stop.
-async fn record(recorder: Recorder, stop: CancellationToken) -> Result<Exit> {
-    let states = recorder.subscribe();
-    let stopping = async {
-        stop.cancelled().await;
-        Ok(SystemClock.now())
-    };
-    let recording = Box::pin(recorder.try_run(stop.clone()));
-    let ended = tokio::try_join!(biased; stopping, recording);
-    let (stopped, ()) = ended.context("the recording has ended")?;
-    let state = states.borrow().clone();
-    let Some(time) = state.proved else {
-        return Err(Exit::Failed.because("nothing was recorded"));
-    };
-    note(format!("recorded until {time:.3}, revision {}", state.revision));
-    Ok(Exit::refused_unless(time >= stopped))
-}
-
-/// Prints each change of the state, and passes the readiness on. Never ends.
-async fn narrate(
-    name: &str,
-    mut states: Receiver<Recording>,
-    readiness: &Sender<Protection>,
-) -> Result<Exit> {
-    let mut last = String::new();
-    while states.changed().await.is_ok() {
-        let state = states.borrow_and_update().clone();
-        let is_ready = state.proved.is_some() && state.problem.is_none();
-        readiness.send_modify(|protection| protection.is_ready = is_ready);
-        let text = match state.problem {
-            Some(error) => format!(
-                "warning: the recording of changes is suspended: {}",
-                causes(&*error).join(": ")
-            ),
-            None => format!("recording {name}; press Ctrl-C to stop"),
-        };
-        if text != last {
-            log(&text);
-            last = text;
-        }
-    }
-    std::future::pending().await
 }
 
 impl Fold {
-    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         let (store, name) = (self.store.open()?, kube.stored_name(&self.cluster)?);
         let backup =
             during("building a point-in-time backup", Box::pin(store.fold(&name, self.at))).await?;
         output.either(rows(from_ref(&backup)), &backup)?;
         note(format!("To restore this backup, add --backup {} to the restore.", backup.id()));
-        Ok(Exit::Done)
+        Ok(Findings::NONE)
     }
 }

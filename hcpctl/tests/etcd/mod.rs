@@ -2,12 +2,14 @@
 
 mod copies;
 mod days;
+mod doubts;
 mod histories;
 mod hosts;
 mod losses;
 mod lost_files;
 mod months;
 mod plans;
+mod promise;
 mod protector;
 mod replacements;
 mod restores;
@@ -15,6 +17,7 @@ mod services;
 mod shared;
 mod sidecar;
 mod stateful_set;
+mod supervisor;
 
 use hcp_testkit::EtcdCluster;
 
