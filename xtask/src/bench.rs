@@ -44,7 +44,7 @@ enum Against {
 
 /// All benchmarks.
 pub(crate) const BENCHES: &[Bench] = &[
-    Bench { name: "continuous", against: Against::Etcd },
+    Bench { name: "continuous", against: Against::EtcdAndHcpctl },
     Bench { name: "disaster", against: Against::Nodes },
     Bench { name: "fleet", against: Against::Nothing },
     Bench { name: "outage", against: Against::HyperShift },

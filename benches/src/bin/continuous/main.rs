@@ -1,13 +1,16 @@
 //! `cargo xtask bench continuous`: records and folds on one core, beside the etcd that has the same work.
 //!
-//! Arguments choose parts: `recorder`, `fold`, `requests`, `stalls`.
+//! Arguments choose parts: `promises`, `recorder`, `fold`, `requests`, `stalls`. The first part uses all cores, and
+//! needs the path of `hcpctl` as the last argument. With `small`, it only shows that it works.
 #![expect(clippy::print_stdout, reason = "a benchmark prints its table")]
 
+mod promises;
 mod recorders;
 mod requests;
 mod stalls;
 
 use std::error::Error;
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use etcd_client::{Txn, TxnOp};
@@ -18,10 +21,13 @@ use hcp_etcd::backup::{BackupStore, Identities, Moment};
 use hcp_etcd::{Client, ClientOptions};
 use hcp_testkit::EtcdCluster;
 
+use self::promises::Size;
 use self::recorders::{CLUSTER, IDLE, RECORD, Recording};
 
 type Failure = Box<dyn Error + Send + Sync>;
 
+const USAGE: &str =
+    "usage: continuous [promises [small]] [recorder] [fold] [requests] [stalls] [PATH/hcpctl]";
 /// This key protects nothing.
 const IDENTITY: &str =
     concat!(env!("CARGO_MANIFEST_DIR"), "/../hcp-etcd/tests/data/released/store-2/test-key.txt");
@@ -34,38 +40,50 @@ const EVENTS_EACH: usize = 125;
 fn main() -> Result<(), Failure> {
     // This installs the crypto provider, which then hashes the snapshots, as in `hcpctl`.
     let _ = rustls::ClientConfig::builder();
-    pin()?;
-    tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(run())
-}
-
-async fn run() -> Result<(), Failure> {
-    let arguments: Vec<_> = std::env::args().skip(1).collect();
-    match arguments.split_first() {
-        Some((first, rest)) if first == RECORD => return recorders::record(rest).await,
-        Some((first, rest)) if first == IDLE => return recorders::idle(rest).await,
+    let runtime = || tokio::runtime::Builder::new_current_thread().enable_all().build();
+    let mut parts: Vec<_> = std::env::args().skip(1).collect();
+    match parts.split_first() {
+        Some((first, rest)) if first == RECORD => {
+            return runtime()?.block_on(recorders::record(rest));
+        }
+        Some((first, rest)) if first == IDLE => return runtime()?.block_on(recorders::idle(rest)),
         _ => {}
     }
+    let hcpctl = parts.pop_if(|last| last.contains('/'));
+    let is_named = |word: &str| parts.iter().any(|part| part == word);
+    let is_chosen = |part: &str| parts.is_empty() || is_named(part);
     let mut report = Report::new("continuous");
-    let is_chosen = |part| arguments.is_empty() || arguments.iter().any(|name| name == part);
-    if is_chosen("recorder") {
-        report.rows.extend(Box::pin(idle()).await?);
-        report.rows.extend(Box::pin(busy()).await?);
+    if is_chosen("promises") {
+        let hcpctl = hcpctl.ok_or(USAGE)?;
+        let size = if is_named("small") { Size::SMALL } else { Size::FULL };
+        report.rows.extend(runtime()?.block_on(promises::measure(hcpctl.as_ref(), size))?);
     }
-    if is_chosen("fold") {
-        report.rows.push(Box::pin(fold()).await?);
-    }
-    if is_chosen("requests") {
-        report.rows.extend(Box::pin(requests::measure()).await?);
-    }
-    if is_chosen("stalls") {
-        report.rows.extend(Box::pin(stalls::measure()).await?);
-    }
+    pin()?;
+    report.rows.extend(runtime()?.block_on(on_one_core(is_chosen))?);
     if report.rows.is_empty() {
-        return Err("usage: continuous [recorder] [fold] [requests] [stalls]".into());
+        return Err(USAGE.into());
     }
     println!("{report}");
     println!("written to {}", report.write()?.display());
     Ok(())
+}
+
+async fn on_one_core(is_chosen: impl Fn(&str) -> bool) -> Result<Vec<Row>, Failure> {
+    let mut rows = Vec::new();
+    if is_chosen("recorder") {
+        rows.extend(Box::pin(idle()).await?);
+        rows.extend(Box::pin(busy()).await?);
+    }
+    if is_chosen("fold") {
+        rows.push(Box::pin(fold()).await?);
+    }
+    if is_chosen("requests") {
+        rows.extend(Box::pin(requests::measure()).await?);
+    }
+    if is_chosen("stalls") {
+        rows.extend(Box::pin(stalls::measure()).await?);
+    }
+    Ok(rows)
 }
 
 /// Starts an etcd that has one backup.
@@ -79,7 +97,7 @@ async fn start() -> Result<(EtcdCluster, BackupStore), Failure> {
     Ok((cluster, store))
 }
 
-fn open(directory: &std::path::Path) -> Result<BackupStore, Failure> {
+fn open(directory: &Path) -> Result<BackupStore, Failure> {
     let identities = Identities::read(IDENTITY)?;
     let store = BackupStore::directory(directory)?.with_compression();
     Ok(store.with_recipients(identities.recipients()).with_identities(identities))
