@@ -118,9 +118,10 @@ async fn many_failing_clusters_keep_the_limit_and_share_one_log_line() {
         }
 
         let lines: Vec<_> = log.lines().filter(|line| !line.contains(r#"task="backup"#)).collect();
-        assert_eq!(lines.len(), 4, "{log}");
+        assert_eq!(lines.len(), 5, "{log}");
         assert!(lines[..3].iter().all(|line| line.contains("a failed task is restarted")), "{log}");
         assert!(lines[3].contains("in 300 clusters") && lines[3].contains("not found"), "{log}");
+        assert!(lines[4].ends_with("may not be recorded: clusters/prod-298"), "{log}");
     }
 }
 
