@@ -1,12 +1,14 @@
 //! [`Feed`]: all revisions of one member, each of them whole.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use etcd_client::{Error, Event, EventType, WatchOptions, WatchStream};
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use jiff::Timestamp;
 use tokio::time::timeout;
+use tonic::Code;
 
 use super::link::{Deadline, Session};
 use super::via::session_in;
@@ -19,18 +21,33 @@ use crate::time::reading_takes;
 use crate::topology::{ClusterId, MemberName};
 
 const CALL: &str = "Watch";
-/// The greatest size of a fragment. It has about as many bytes as the largest request that the member accepts.
-const FRAGMENT: usize = 64 << 20;
+/// The greatest size of an answer. A member that is behind puts up to 1,000 revisions into one answer.
+const LARGEST_ANSWER: usize = 64 << 20;
+/// The id of the watch that asks for fragments.
+const FRAGMENTED: i64 = 1;
+/// The id of the watch that asks for whole answers.
+const WHOLE: i64 = 2;
 /// The time for which other members may still answer after one has served a read.
 const STRAGGLERS: Duration = Duration::from_millis(250);
 
 /// A watch of all keys.
+///
+/// It asks for whole answers, because etcd cuts an answer into fragments in quadratic time: a deletion of
+/// 200,000 keys costs the member minutes. Only after an answer that is too large does the next feed
+/// ask for fragments, until it has caught up.
 pub(crate) struct Feed {
     member: MemberName,
     session: Arc<Session>,
     timeout: Duration,
     stream: WatchStream,
-    /// The newest revision. It may still be incomplete.
+    /// The watch on the stream whose events count.
+    watch_id: i64,
+    needs_fragments: NeedsFragments,
+    /// The revision after the last whole one.
+    next_revision: u64,
+    /// The revision of the last read.
+    head: Option<u64>,
+    /// The newest revision of a watch with fragments. It may still be incomplete.
     open: Option<Revision>,
     /// The revision of the last read, until it is whole.
     awaited: Option<u64>,
@@ -38,6 +55,9 @@ pub(crate) struct Feed {
     unanswered: u32,
     clock: Arc<dyn Clock>,
 }
+
+/// Tells the next feed of a cluster that an answer was too large.
+pub(crate) type NeedsFragments = Arc<AtomicBool>;
 
 /// All changes of one revision, in their order.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -48,6 +68,13 @@ pub(crate) struct Revision {
     pub(crate) changes: Vec<Change>,
     /// The leases of the written keys.
     pub(crate) leases: Vec<i64>,
+}
+
+impl Revision {
+    /// Returns the memory that its changes take, in bytes.
+    pub(crate) fn size(&self) -> usize {
+        self.changes.iter().map(|change| change.row.len() + size_of_val(change)).sum()
+    }
 }
 
 /// The answer of a member to `HashKV`.
@@ -116,14 +143,14 @@ impl Client {
         member: &MemberName,
         cluster: ClusterId,
         first: u64,
+        needs_fragments: NeedsFragments,
     ) -> Result<Feed, ApiError> {
         let via = session_in(&self.inner, CALL, member, cluster).await?;
-        let options = WatchOptions::new().with_all_keys().with_fragment();
-        let options = options.with_start_revision(i64::try_from(first).unwrap_or(i64::MAX));
+        let watch_id = if needs_fragments.load(Ordering::Relaxed) { FRAGMENTED } else { WHOLE };
         let opening = async {
-            let mut watches =
-                via.session.quorum().await?.watch_client().max_decoding_message_size(FRAGMENT);
-            let mut stream = watches.watch("", Some(options)).await?;
+            let watches = via.session.quorum().await?.watch_client();
+            let mut watches = watches.max_decoding_message_size(LARGEST_ANSWER);
+            let mut stream = watches.watch("", Some(all_keys(watch_id, first))).await?;
             match stream.message().await? {
                 Some(created) if !created.canceled() => Ok(stream),
                 refused => Err(Error::WatchError(
@@ -138,6 +165,10 @@ impl Client {
             session: via.session,
             timeout,
             stream,
+            watch_id,
+            needs_fragments,
+            next_revision: first,
+            head: None,
             open: None,
             awaited: None,
             unanswered: 0,
@@ -150,13 +181,14 @@ impl Feed {
     /// Waits for the next answer, and returns the revisions that are whole now. Returns `None` if the member has
     /// compacted the next one. Dropping the future loses nothing.
     pub(crate) async fn next(&mut self) -> Result<Option<Vec<Revision>>, ApiError> {
-        if self.awaited.is_some() && self.open.as_ref().map(|open| open.number) >= self.awaited {
-            self.ask_for_end().await?;
-            self.awaited = None;
+        if self.watch_id == FRAGMENTED {
+            self.manage_fragments().await?;
         }
-        let answer = self.stream.message().await.map_err(|error| self.broken(&error))?;
+        let answer = self.stream.message().await.map_err(|error| self.failed_answer(&error))?;
         let answer = answer.ok_or_else(|| self.ended("it was closed"))?;
-        if answer.compact_revision() > 0 {
+        if self.watch_id == WHOLE && answer.watch_id() == FRAGMENTED {
+            return Ok(Some(Vec::new()));
+        } else if answer.compact_revision() > 0 {
             return Ok(None);
         } else if answer.canceled() && !answer.created() {
             return Err(self.ended(answer.cancel_reason()));
@@ -175,8 +207,35 @@ impl Feed {
             open.leases.extend((lease != 0).then_some(lease));
         }
         // A member sends nothing between the fragments of one answer.
-        whole.extend(self.open.take_if(|_| answer.events().is_empty()));
+        whole.extend(self.open.take_if(|_| self.watch_id == WHOLE || answer.events().is_empty()));
+        self.next_revision = whole.last().map_or(self.next_revision, |last| last.number + 1);
         Ok(Some(whole))
+    }
+
+    /// Ends the open revision if a read waits for it. Goes back to whole answers after the backlog.
+    async fn manage_fragments(&mut self) -> Result<(), ApiError> {
+        if self.head.is_some_and(|head| head < self.next_revision) {
+            // The same stream reaches the same process, and so the same history.
+            self.stream.cancel(FRAGMENTED).await.map_err(|error| self.broken(&error))?;
+            let asked = self.stream.watch("", Some(all_keys(WHOLE, self.next_revision))).await;
+            asked.map_err(|error| self.broken(&error))?;
+            (self.watch_id, self.open, self.unanswered) = (WHOLE, None, self.unanswered + 1);
+            self.needs_fragments.store(false, Ordering::Relaxed);
+        } else if self.awaited.is_some()
+            && self.open.as_ref().map(|open| open.number) >= self.awaited
+        {
+            self.ask_for_end().await?;
+            self.awaited = None;
+        }
+        Ok(())
+    }
+
+    fn failed_answer(&self, error: &Error) -> ApiError {
+        if !matches!(error, Error::GRpcStatus(status) if status.code() == Code::OutOfRange) {
+            return self.broken(error);
+        }
+        self.needs_fragments.store(true, Ordering::Relaxed);
+        self.ended("an answer is larger than 64 MB, so the next watch asks for fragments")
     }
 
     /// Returns `true` if the watch has answered since the last [`position`](Self::position). The
@@ -199,7 +258,8 @@ impl Feed {
     pub(crate) async fn position(&mut self) -> Result<Position, ApiError> {
         let read = probe::read(&self.session, Deadline::after(self.timeout)).await;
         let read = read.map_err(|error| self.failed(&error))?;
-        self.awaited = read.position.map(|position| position.revision);
+        self.head = read.position.map(|position| position.revision);
+        self.awaited = self.head;
         self.ask_for_end().await?;
         read.position.ok_or_else(|| self.ended("the etcd user lacks permission to read all keys, so no further changes can be backed up or copied; grant that permission"))
     }
@@ -226,6 +286,12 @@ impl Feed {
     fn failed(&self, error: &ProbeError) -> ApiError {
         ApiError::new(CALL, self.member.clone(), classify::api_kind(error), error.to_string())
     }
+}
+
+fn all_keys(watch_id: i64, first: u64) -> WatchOptions {
+    let options = WatchOptions::new().with_all_keys().with_watch_id(watch_id);
+    let options = options.with_start_revision(i64::try_from(first).unwrap_or(i64::MAX));
+    if watch_id == FRAGMENTED { options.with_fragment() } else { options }
 }
 
 /// Returns the revision, the row and the lease of an event.

@@ -9,6 +9,7 @@ use jiff::Timestamp;
 use object_store::path::Path;
 
 use crate::backup::Backup;
+use crate::backup::formats::ancestry::{Cause, Fork};
 use crate::backup::formats::chain::{Chain, ChainId, SegmentFile};
 use crate::backup::formats::clock_watch::SKEW;
 use crate::backup::formats::copies::{ChosenClusters, CopyPair};
@@ -233,13 +234,35 @@ impl BackupCatalog {
         let is_after_loss = backup.loss.as_ref().is_some_and(|loss| loss.time >= chain.id.began)
             && backup.continuity().is_some()
             && ChainId::of(backup) != chain.id;
-        chain.has_base(backup) && !is_after_loss && self.stepped_order(backup, chain).is_none()
+        (chain.has_base(backup) || self.outlasts(chain, backup))
+            && !is_after_loss
+            && self.stepped_order(backup, chain).is_none()
+    }
+
+    /// Returns `true` if the chain has later revisions than a backup of its branch, although its last proof is
+    /// older than that backup. The recorder has then stored the last writes of an etcd that failed.
+    fn outlasts(&self, chain: &Chain, backup: &Backup) -> bool {
+        // A chain goes on in a later branch if lost data have come back.
+        let is_of_branch = |fork: &Fork| {
+            fork.time < chain.id.began
+                || fork.cause != Cause::Loss
+                    && self.taken().any(|base| base.fork() == Some(fork) && chain.has_base(base))
+        };
+        backup.imported.is_none()
+            && backup.continuity().is_some()
+            && backup.time > chain.id.began
+            && backup.revision < chain.last_revision()
+            && Some(backup.time) > chain.until()
+            && ChainId::of(backup).owner == chain.id.owner
+            && backup.fork().is_none_or(is_of_branch)
     }
 
     /// Returns `true` if the backup was taken after the last segment of the chain.
     pub(super) fn is_after(&self, backup: &Backup, chain: &Chain) -> bool {
-        self.stepped_order(backup, chain)
-            .map_or_else(|| Some(backup.time) > chain.until(), Ordering::is_gt)
+        self.stepped_order(backup, chain).map_or_else(
+            || Some(backup.time) > chain.until() && !self.outlasts(chain, backup),
+            Ordering::is_gt,
+        )
     }
 
     /// Returns `true` if the clock has stepped back behind the time of this backup.

@@ -98,7 +98,7 @@ impl Loss {
     pub(in crate::backup) fn after(good: &Backup, end: Option<SegmentFile>) -> Self {
         Self {
             last_good: good.id().to_owned(),
-            time: end.map_or(good.time, |end| end.until),
+            time: end.map_or(good.time, |end| end.until.max(good.time)),
             revision: end.map_or(good.revision, |end| end.last),
             is_recorded: end.is_some(),
             is_accepted: false,

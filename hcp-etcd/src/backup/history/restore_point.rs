@@ -67,9 +67,8 @@ impl<'a> RestorePoint<'a> {
 
     /// Returns the time of the backup, or the end of the recording.
     pub(super) fn time(&self) -> Timestamp {
-        self.recorded_range
-            .as_ref()
-            .map_or(self.backup.time, |recorded_range| recorded_range.span.until)
+        let until = self.recorded_range.as_ref().map(|recorded_range| recorded_range.span.until);
+        until.map_or(self.backup.time, |until| until.max(self.backup.time))
     }
 
     fn earlier(self) -> Self {

@@ -31,6 +31,7 @@ pub(super) struct Protector {
 pub(super) struct Session {
     chain: ChainId,
     trail: Trail,
+    proved: Timestamp,
     /// The writes that have arrived, and are not stored yet.
     pub(super) pending: Vec<Rc<Write>>,
 }
@@ -86,6 +87,15 @@ impl Protector {
         }
     }
 
+    /// Stores the writes that have arrived before etcd stopped.
+    pub(super) fn lose_etcd(&mut self, store: &mut Store) {
+        if let Some(mut session) = self.session.take().filter(|it| !it.pending.is_empty()) {
+            let proved = session.proved;
+            session.store(store, proved);
+            store.last_proof = Some(LastProof::new(&session.chain, session.trail.end().0, proved));
+        }
+    }
+
     pub(super) fn readiness(&mut self, store: &Store) -> Readiness {
         let problems = Vec::from_iter(store.has_open_loss().then(|| "etcd-down".to_owned()));
         Readiness { is_ready: self.session.is_some(), problems, log: take(&mut self.log) }
@@ -97,6 +107,7 @@ impl Session {
         Self {
             chain: ChainId::of(base),
             trail: Trail::new(Mark(base.revision, 0)),
+            proved: base.time,
             pending: Vec::new(),
         }
     }
@@ -121,10 +132,12 @@ impl Session {
         follow(&mut trail, replayed);
         let has_evidence = *start == marks[0] || replayed.iter().any(|it| !it.change.is_deletion);
         let is_continued = has_evidence && trail.end() == *end;
-        is_continued.then(|| Self { chain: own.chain.id.clone(), trail, pending: pending.to_vec() })
+        let (chain, proved) = (own.chain.id.clone(), own.span.until);
+        is_continued.then(|| Self { chain, trail, proved, pending: pending.to_vec() })
     }
 
     fn store(&mut self, store: &mut Store, now: Timestamp) {
+        self.proved = now;
         if self.pending.is_empty() {
             return;
         }

@@ -169,7 +169,7 @@ impl World for SimulatedWorld {
             self.disks.entry(*host).or_default().database = Some(self.etcd.clone());
         }
         if let Some(protector) = &mut self.protector {
-            protector.session = None;
+            protector.lose_etcd(&mut self.store);
         }
         self.pass(ACTION);
         Ok(())

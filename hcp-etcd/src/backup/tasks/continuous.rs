@@ -3,6 +3,7 @@
 //! A [`Recorder`] stores the changes of one history as a *chain* of *segments*. A *fold* adds them to a backup of that
 //! history, its *base*.
 
+mod early_watch;
 mod end;
 mod etcd;
 mod members;
@@ -12,5 +13,5 @@ mod recorder;
 mod resume;
 mod session;
 
-pub(super) use self::recorder::{PERIODS, usable_period};
+pub(super) use self::recorder::{PERIODS, STOP_TIMEOUT, usable_period};
 pub use self::recorder::{Recorder, Recording};

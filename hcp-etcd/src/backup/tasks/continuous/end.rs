@@ -22,6 +22,9 @@ pub(super) enum End {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Gap {
     Compacted,
+    /// etcd has compacted the revisions after a new backup before that backup was stored.
+    SlowBackup,
+    Silence,
     DataLost,
     OtherHistory,
     OtherId,
@@ -35,6 +38,11 @@ impl fmt::Display for Gap {
             Self::Compacted => {
                 "etcd has compacted revisions that the continuous backup still needs"
             }
+            Self::SlowBackup => {
+                "storing a backup has taken longer than etcd keeps its history (use a faster \
+                 store, or compact less often)"
+            }
+            Self::Silence => "the member has not sent the last stored revisions again in 30 s",
             Self::DataLost => "etcd has LOST DATA",
             Self::OtherHistory => {
                 "etcd's history differs from the recorded history, as after a restore"

@@ -15,7 +15,7 @@ use crate::backup::tasks::scheduler::log_backup;
 use crate::backup::{Backup, BackupError, BackupStore};
 use crate::diagnosis::{ClusterState, Diagnosis, Stores};
 use crate::grpc::Client;
-use crate::grpc::feed::Hashed;
+use crate::grpc::feed::{Hashed, NeedsFragments};
 use crate::health::{HashKv, MemberObservation, Observation};
 use crate::recovery::{ApiError, ApiErrorKind};
 use crate::topology::MemberName;
@@ -28,11 +28,13 @@ struct State {
     outvoted: Vec<MemberName>,
     /// Another follower that serves, which can confirm a hash without a stall of the leader.
     witness: Option<MemberName>,
+    needs_fragments: NeedsFragments,
 }
 
 impl Members {
-    pub(super) const fn new(client: Client) -> Self {
-        Self(Mutex::new(State { client, outvoted: Vec::new(), witness: None }))
+    pub(super) fn new(client: Client) -> Self {
+        let (outvoted, witness, needs_fragments) = Default::default();
+        Self(Mutex::new(State { client, outvoted, witness, needs_fragments }))
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -88,7 +90,8 @@ impl Etcd for Members {
     }
 
     async fn watch(&self, live: &Live, first: u64) -> Result<Box<dyn Watch>, ApiError> {
-        Ok(Box::new(self.client().feed(&live.member, live.cluster_id, first).await?))
+        let (client, needs_fragments) = (self.client(), self.state().needs_fragments.clone());
+        Ok(Box::new(client.feed(&live.member, live.cluster_id, first, needs_fragments).await?))
     }
 
     async fn hash_at(&self, live: &Live, revision: u64) -> Result<Hashed, ApiError> {

@@ -2,6 +2,7 @@
 
 mod start;
 mod upkeep;
+mod upload;
 
 use std::convert::Infallible;
 use std::error::Error;
@@ -10,18 +11,18 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
+use object_store::path::Path;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
+use super::early_watch::EarlyWatch;
 use super::end::{End, Gap};
 use super::etcd::{Etcd, Live};
 use super::members::Members;
 use super::resume::{Cursor, Start};
 use super::session::Session;
-use crate::backup::formats::batch::Batch;
-use crate::backup::formats::chain::ChainId;
 use crate::backup::formats::clock_watch::ClockWatch;
 use crate::backup::formats::error::not_recorded;
 use crate::backup::formats::last_proof::LastProof;
@@ -33,20 +34,20 @@ use crate::backup::tasks::scheduler::LogFilter;
 use crate::backup::tasks::underway::Underway;
 use crate::backup::{BackupError, BackupStore};
 use crate::grpc::Client;
-use crate::health::HashKv;
 use crate::topology::ClusterId;
 
 /// The number of periods between two looks at the store, and in the long run between two unscheduled backups.
 pub(in crate::backup) const PERIODS: u32 = 12;
 /// The time in which a recorder that is stopped must store its last segment.
-const STOP_TIMEOUT: Duration = Duration::from_secs(3);
+pub(in crate::backup) const STOP_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Stores every change of a cluster in segments, so that it can go back to any
 /// [`Moment`](crate::backup::Moment).
 ///
-/// It builds on the backups in the store. It takes one itself only if there is none of this
-/// history, or after a gap. So run [`Backups`](crate::backup::Backups) beside it, which also
-/// deletes old backups. Two recorders do no harm. Times are those of the client's
+/// It builds on the backups in the store. It takes one itself if there is none of this history,
+/// after a gap, and if the newest one is older than the [time to keep](Self::keeping). A
+/// [`Supervisor`](crate::backup::Supervisor) runs it beside [`Backups`](crate::backup::Backups),
+/// which also delete old backups. Two recorders do no harm. Times are those of the client's
 /// [clock](Client::with_clock).
 ///
 /// ```no_run
@@ -66,12 +67,12 @@ pub struct Recorder {
     label: String,
     etcd: Arc<dyn Etcd>,
     memory: Box<Mutex<Memory>>,
-    pub(super) period: Duration,
+    pub(in crate::backup) period: Duration,
     hash_period: Duration,
     keep: Duration,
-    renews_base: bool,
-    /// `None` if a stop does not wait for a backup.
-    underway: Option<Underway>,
+    /// `false` if a schedule takes the backups behind which segments expire.
+    pub(in crate::backup) renews_base: bool,
+    underway: Underway,
     log_filter: LogFilter,
     state: watch::Sender<Recording>,
     #[cfg(feature = "metrics")]
@@ -85,7 +86,7 @@ pub struct Recording {
     /// The recovery point: each write that was acknowledged before this time is in the store. A linearizable read has
     /// proved this, so it also advances while etcd is idle. `None` before the first proof.
     pub proved: Option<Timestamp>,
-    /// The newest revision in the store at that proof.
+    /// The newest revision in the store. After a failure of etcd, it can be later than that proof.
     pub revision: u64,
     /// The error since that proof, if there was one.
     pub problem: Option<Arc<BackupError>>,
@@ -95,6 +96,8 @@ pub struct Recording {
     pub is_complete: bool,
     /// The start of the watch that has given the proof. One watch sees only one history.
     pub(in crate::backup) watched_since: Option<Timestamp>,
+    /// The time between two proofs.
+    pub(in crate::backup) period: Duration,
 }
 
 /// The facts that a recorder keeps from one session to the next.
@@ -102,6 +105,8 @@ pub struct Recording {
 struct Memory {
     /// The end of the present or last session. The store does not know for how long etcd was idle.
     cursor: Option<Cursor>,
+    /// The segment or the backup with the last stored revision of the present session.
+    last_file: Option<Path>,
     /// The last ends of chains from which no watch could go on.
     broken: Vec<(Cursor, Gap)>,
     clock: ClockWatch,
@@ -145,8 +150,8 @@ impl Recorder {
             period: Duration::from_secs(5),
             hash_period: Duration::from_secs(10 * 60),
             keep: Duration::from_secs(24 * 60 * 60),
-            renews_base: false,
-            underway: None,
+            renews_base: true,
+            underway: Underway::default(),
             log_filter: Box::new(|_| true),
             state: watch::Sender::default(),
             #[cfg(feature = "metrics")]
@@ -154,8 +159,8 @@ impl Recorder {
         }
     }
 
-    /// Sets the time between two segments, which is at least 100 ms. A disaster loses this, and the
-    /// time of one upload. Default: 5 s.
+    /// Sets the time between two segments, which is at least 100 ms. A disaster that also ends the
+    /// recorder loses this, and the time of one upload. Default: 5 s.
     #[must_use]
     pub fn with_period(mut self, period: Duration) -> Self {
         self.period = usable_period(period);
@@ -178,20 +183,17 @@ impl Recorder {
         self
     }
 
-    /// Takes a backup whenever the newest one is older than the [time to keep](Self::keeping).
-    /// Without [`Backups`](crate::backup::Backups) beside the recorder, no segment would ever
-    /// expire. Default: off.
+    /// Changes nothing: each recorder finishes its running backup at a stop.
     #[must_use]
-    pub const fn with_renewed_base(mut self) -> Self {
-        self.renews_base = true;
+    pub const fn finishing_backups(self) -> Self {
         self
     }
 
-    /// After a stop, gives the backup with which a recording begins 15 more seconds to finish.
-    #[must_use]
-    pub fn finishing_backups(mut self) -> Self {
-        self.underway = Some(Underway::default());
-        self
+    /// Continues the state of an earlier recorder, in its channel.
+    #[cfg(feature = "metrics")]
+    pub(in crate::backup) fn reporting_to(self, state: watch::Sender<Recording>) -> Self {
+        state.send_modify(|state| state.is_complete = false);
+        Self { state, ..self }
     }
 
     /// Logs a suspended recording only if `filter` returns `true` for its error. Use this to log a
@@ -220,9 +222,9 @@ impl Recorder {
         self.state.subscribe()
     }
 
-    /// Records until `stop` is cancelled, and then takes up to three seconds to store the last
-    /// writes. [`Recording::is_complete`] says if that has worked. The next recorder continues,
-    /// unless etcd has compacted its history meanwhile.
+    /// Records until `stop` is cancelled. A running backup then gets 15 seconds, and the last
+    /// writes get three. [`Recording::is_complete`] says if that has worked. The next recorder
+    /// continues, unless etcd has compacted its history meanwhile.
     ///
     /// # Errors
     /// A [fatal](BackupError::is_fatal) error that has lasted for twelve periods, such as a wrong
@@ -279,9 +281,7 @@ impl Recorder {
         let abandoned = OnceLock::new();
         let giving_up = async {
             stop.cancelled().await;
-            if let Some(underway) = &self.underway {
-                let _ = abandoned.set(underway.finish(&self.cluster).await);
-            }
+            let _ = abandoned.set(self.underway.finish(&self.cluster).await);
             sleep(STOP_TIMEOUT).await;
         };
         let ended = tokio::select! {
@@ -323,19 +323,22 @@ impl Recorder {
         let Some(cursor) = self.memory().cursor.clone() else { return };
         let proof = LastProof::new(&cursor.chain, cursor.revision(), cursor.proved);
         if let Err(error) = self.store.put_record(&LastProof::path(&self.cluster), &proof).await {
-            warn!(hosted_cluster = self.label, %error, "the continuous backup is shutting down as \
-                requested, and could not store its final progress record; all stored changes can \
-                still be restored, and no action is needed");
+            warn!(hosted_cluster = self.label, %error, "the continuous backup could not store its \
+                last progress record; all stored changes can still be restored, and no action is \
+                needed");
         }
     }
 
     /// Continues the recording after the last stored revision.
     async fn record(&self, stop: &CancellationToken) -> Result<Infallible, End> {
-        let (live, start) = Box::pin(self.find_start()).await?;
+        let (live, start, early) = Box::pin(self.find_start()).await?;
         let mut cursor = start.cursor.clone();
-        let end = match self.resume(&live, &start).await {
+        let mut end = match self.resume(&live, &start, early).await {
             Ok(mut session) => {
                 let Err(end) = Box::pin(self.follow(&mut session, stop)).await;
+                if !matches!(end, End::Stopped) {
+                    Box::pin(self.store_received(&mut session)).await;
+                }
                 cursor = session.cursor;
                 end
             }
@@ -345,18 +348,44 @@ impl Recorder {
             // Only one member may have the other history.
             self.etcd.confirm(&live, None).await?;
         }
-        if let End::Broken(gap) = end {
+        if let End::Broken(gap) = &mut end {
+            if *gap == Gap::Compacted && start.is_new_base && cursor == start.cursor {
+                *gap = Gap::SlowBackup;
+            }
             let broken = &mut self.memory().broken;
             broken.truncate(8);
-            broken.insert(0, (cursor, gap));
+            broken.insert(0, (cursor, *gap));
         }
         Err(end)
     }
 
-    async fn resume(&self, live: &Live, start: &Start) -> Result<Session<'_>, End> {
-        let resumed = start.replay(&*self.etcd, live).await?;
-        self.memory().fruitless += 1;
-        let seam = start.seam(&*self.etcd, live).await?;
+    /// Stores the writes that a session has received after its last proof.
+    async fn store_received(&self, session: &mut Session<'_>) {
+        if let Err(End::Failed(error)) = session.store_received().await {
+            self.handle_failure(error).await;
+        }
+        let revision = session.cursor.revision();
+        if self.memory().cursor.as_ref().is_some_and(|last| last.revision() < revision) {
+            self.memory().cursor = Some(session.cursor.clone());
+            self.state.send_modify(|state| state.revision = revision);
+            // If etcd stays away, only this record shows that the last segment has existed.
+            self.store_last_proof().await;
+        }
+    }
+
+    async fn resume(
+        &self,
+        live: &Live,
+        start: &Start,
+        early: Option<EarlyWatch>,
+    ) -> Result<Session<'_>, End> {
+        let (resumed, seam) = if let Some(early) = early {
+            start.continue_early(&*self.etcd, live, early).await?
+        } else {
+            let resumed = start.replay(&*self.etcd, live).await?;
+            self.memory().fruitless += 1;
+            (resumed, start.seam(&*self.etcd, live).await?)
+        };
         if seam.hash.is_some() {
             self.etcd.confirm(live, seam.hash).await?;
         }
@@ -364,7 +393,7 @@ impl Recorder {
         if let Some(last) = memory.cursor.take().filter(|last| last.is_at(&cursor)) {
             cursor.proved = cursor.proved.max(last.proved);
         }
-        memory.cursor = Some(cursor.clone());
+        (memory.cursor, memory.last_file) = (Some(cursor.clone()), None);
         Ok(Session::new(self, cursor, resumed, seam))
     }
 
@@ -380,7 +409,7 @@ impl Recorder {
                 let (next, is_last) = (Instant::now() + self.period, stop.is_cancelled());
                 let hash = *witness.borrow();
                 // An idle etcd causes no write that would show this.
-                self.store.check_present().await?;
+                Box::pin(self.check_last_file(&session.cursor)).await?;
                 session.prove(hash).await?;
                 self.report(&session.cursor, began);
                 if is_last {
@@ -396,39 +425,6 @@ impl Recorder {
             ended = recording => ended,
             ended = self.look_after() => ended,
             ended = self.take_hashes(&witness) => ended,
-        }
-    }
-
-    /// Stores a segment. It outwaits a failure of the store, because a new session costs a hash.
-    pub(super) async fn put(
-        &self,
-        chain: &ChainId,
-        batch: Batch,
-        until: Timestamp,
-        witness: Option<HashKv>,
-    ) -> Result<(), BackupError> {
-        let writer = self.memory().writer.as_ref().map(|(writer, _)| writer.clone());
-        let writer = writer.expect("each session begins with the check of the protection");
-        let sealed = writer.sealed(chain.directory(&self.cluster), batch, until, witness).await?;
-        let began = Instant::now();
-        loop {
-            match self.store.put_segment(&sealed).await {
-                Err(error @ BackupError::Store { .. })
-                    if began.elapsed() < self.patience_with(&error) =>
-                {
-                    Box::pin(self.handle_failure(error)).await;
-                }
-                stored => return stored,
-            }
-            sleep(began.elapsed().clamp(self.period / 5, self.period)).await;
-        }
-    }
-
-    fn patience_with(&self, error: &BackupError) -> Duration {
-        if error.is_fatal() {
-            self.hash_period.min(self.period * PERIODS)
-        } else {
-            self.hash_period
         }
     }
 
@@ -459,6 +455,7 @@ impl Recorder {
             state.revision = cursor.revision();
             state.problem = None;
             state.watched_since = Some(watched_since);
+            state.period = self.period;
         });
         #[cfg(feature = "metrics")]
         self.metric.iter().for_each(|metric| metric.set(cursor.proved));

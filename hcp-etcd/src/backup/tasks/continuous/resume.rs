@@ -7,6 +7,7 @@
 use jiff::Timestamp;
 use tokio::time::timeout;
 
+use super::early_watch::EarlyWatch;
 use super::end::{End, Gap, SILENCE};
 use super::etcd::{Etcd, Live, Watch};
 use crate::backup::Backup;
@@ -37,6 +38,8 @@ pub(super) struct Start {
     later_hashes: Vec<HashKv>,
     /// `true` if nothing but that hash ties the cursor to etcd.
     pub(super) needs_hash: bool,
+    /// `true` if this recorder has just taken the backup at the cursor.
+    pub(super) is_new_base: bool,
 }
 
 /// A watch that has passed the cursor.
@@ -67,6 +70,7 @@ impl Start {
             hash: base.source().hash,
             later_hashes: Vec::new(),
             needs_hash: false,
+            is_new_base: false,
         }
     }
 
@@ -87,19 +91,37 @@ impl Start {
             born: recorded_range.base.born,
         };
         let later_hashes = beyond.iter().filter_map(|backup| backup.source().hash).collect();
-        Some(Self { cursor, marks, hash, later_hashes, needs_hash: false })
+        Some(Self { cursor, marks, hash, later_hashes, needs_hash: false, is_new_base: false })
     }
 
     /// Reads as many of the last stored revisions again as etcd has, and compares them.
     pub(super) async fn replay(&self, etcd: &dyn Etcd, live: &Live) -> Result<Resumed, End> {
+        let mut last_gap = Gap::Compacted;
         for &mark in &self.marks {
             let watch = etcd.watch(live, mark.0.saturating_add(1)).await?;
             match self.replay_from(mark, watch).await {
-                Err(End::Broken(Gap::Compacted)) => {}
+                Err(End::Broken(gap @ (Gap::Compacted | Gap::Silence))) => last_gap = gap,
                 replayed => return replayed,
             }
         }
-        Err(End::Broken(Gap::Compacted))
+        Err(End::Broken(last_gap))
+    }
+
+    /// Goes on with the watch that was open while the backup at the cursor was taken.
+    pub(super) async fn continue_early(
+        &self,
+        etcd: &dyn Etcd,
+        live: &Live,
+        early: EarlyWatch,
+    ) -> Result<(Resumed, Seam), End> {
+        let seam = match self.seam(etcd, live).await {
+            // The watch has begun before the backup, so no fold from that backup crosses a seam.
+            Err(End::Broken(Gap::Compacted)) => Seam { revision: early.after, hash: self.hash },
+            seam => seam?,
+        };
+        let EarlyWatch { watch, mut revisions, .. } = early;
+        revisions.retain(|revision| revision.number > self.cursor.revision());
+        Ok((Resumed { watch, trail: Trail::new(self.cursor.mark), pending: revisions }, seam))
     }
 
     async fn replay_from(&self, mark: Mark, mut watch: Box<dyn Watch>) -> Result<Resumed, End> {
@@ -114,7 +136,7 @@ impl Start {
             // An old etcd forgets the deletions at the revision of a compaction.
             let answer = match timeout(SILENCE, watch.next()).await {
                 Ok(answer) => answer?,
-                Err(_) if watch.is_confirmed() => None,
+                Err(_) if watch.is_confirmed() => return Err(End::Broken(Gap::Silence)),
                 Err(_) => return Err(watch.ended("the member sends no data").into()),
             };
             for revision in answer.ok_or(End::Broken(Gap::Compacted))? {

@@ -15,6 +15,7 @@ use crate::backup::BackupError;
 use crate::backup::formats::batch::{Arrived, Backlog, Batch};
 use crate::backup::formats::trail::{Lineage, Seam, Trail};
 use crate::backup::history::timeline::TICK;
+use crate::backup::store::segments::Sealed;
 use crate::grpc::feed::Revision;
 use crate::health::HashKv;
 use crate::time::after;
@@ -25,6 +26,10 @@ const SEGMENT_BYTES: usize = 2 << 20;
 const TOLERANCE: Duration = Duration::from_secs(5);
 /// The time to live for a lease that ended before we could ask for it. A fold before its end still has its keys.
 const ENDED_LEASE: i64 = 60;
+/// The time after which a read that has no answer no longer delays the segment. The quorum may be lost.
+const SLOW_READ: Duration = Duration::from_secs(1);
+/// The time for which a session that has ended still takes what its watch has received.
+const LAST_ANSWERS: Duration = Duration::from_millis(100);
 /// The number of leases whose times to live are remembered.
 const KNOWN_LEASES: usize = 10_000;
 
@@ -45,6 +50,8 @@ pub(super) struct Session<'a> {
     batch: Batch,
     bytes: usize,
     leases: BTreeMap<i64, i64>,
+    /// The segment that is being stored, and the cursor after it. It outlasts an interrupted upload.
+    upload: Option<(Sealed, Cursor)>,
 }
 
 impl<'a> Session<'a> {
@@ -69,6 +76,7 @@ impl<'a> Session<'a> {
             batch,
             bytes,
             leases,
+            upload: None,
         }
     }
 
@@ -76,7 +84,13 @@ impl<'a> Session<'a> {
     ///
     /// A watch is not read while a segment is written. So the member keeps the backlog, and not our memory.
     pub(super) async fn prove(&mut self, witness: Option<HashKv>) -> Result<(), End> {
-        let (at, position) = (self.recorder.now(), self.watch.position().await?);
+        let at = self.recorder.now();
+        let position = if let Ok(position) = timeout(SLOW_READ, self.watch.position()).await {
+            position?
+        } else {
+            self.flush_unproved().await?;
+            self.watch.position().await?
+        };
         let is_reborn = self.cursor.born.is_some() && position.born != self.cursor.born;
         if position.revision < self.reached() || is_reborn {
             return Err(End::Broken(Gap::DataLost));
@@ -93,9 +107,7 @@ impl<'a> Session<'a> {
         }
         self.witness = witness.filter(|hash| hash.revision <= position.revision);
         if self.recorder.has_clock_stepped() {
-            // The revisions are good, but their times are not.
-            self.backlog = Some(Backlog { since: self.cursor.proved, last: self.reached() });
-            self.flush(self.cursor.proved).await?;
+            self.flush_unproved().await?;
             return Err(End::Broken(Gap::ClockStep));
         }
         self.flush(at.max(self.cursor.proved)).await
@@ -126,31 +138,61 @@ impl<'a> Session<'a> {
         Ok(())
     }
 
+    /// Stores what has arrived, after the session has ended. etcd has committed each revision that
+    /// it sends, and may never come back.
+    pub(super) async fn store_received(&mut self) -> Result<(), End> {
+        self.finish_upload().await?;
+        let is_whole = self.cursor.revision() + self.batch.revisions.len() as u64 == self.reached();
+        // Without a proof, the watch may show another history. After a failed upload, a segment is missing.
+        if self.pending.is_some() || !is_whole {
+            return Ok(());
+        }
+        let (end, mut received) = (Instant::now() + LAST_ANSWERS, Vec::new());
+        while Instant::now() < end
+            && let Ok(Ok(Some(answer))) = timeout_at(end, self.watch.next()).await
+        {
+            received.extend(answer);
+        }
+        // A new lease needs a request, which can fail. The revisions before that lease are good.
+        for revision in received {
+            if !matches!(timeout(SLOW_READ, self.add(revision)).await, Ok(Ok(()))) {
+                break;
+            }
+        }
+        self.flush_unproved().await
+    }
+
     fn reached(&self) -> u64 {
         self.trail.end().0
     }
 
     async fn accept(&mut self, answer: Option<Vec<Revision>>) -> Result<(), End> {
-        for Revision { number, at, changes, leases } in answer.ok_or(End::Broken(Gap::Compacted))? {
-            // Every revision has at least one event, unless a compaction has removed it.
-            if number != self.reached() + 1 {
-                return Err(End::Broken(Gap::Compacted));
-            }
+        for revision in answer.ok_or(End::Broken(Gap::Compacted))? {
             if self.bytes >= SEGMENT_BYTES {
                 self.flush(self.cursor.proved).await?;
             }
-            for id in leases {
-                let seconds = self.time_to_live(id).await?;
-                self.batch.leases.insert(id, seconds);
-            }
-            self.bytes +=
-                changes.iter().map(|change| change.row.len() + size_of_val(change)).sum::<usize>();
-            self.trail.push(&changes);
-            // This write came after the last proof, even if the clock has gone back.
-            let at = at.max(after(self.cursor.proved, TICK));
-            self.arrived = Some(at);
-            self.batch.revisions.push(Arrived { number, at, changes });
+            self.add(revision).await?;
         }
+        Ok(())
+    }
+
+    async fn add(&mut self, revision: Revision) -> Result<(), End> {
+        // Every revision has at least one event, unless a compaction has removed it.
+        if revision.number != self.reached() + 1 {
+            return Err(End::Broken(Gap::Compacted));
+        }
+        let size = revision.size();
+        let Revision { number, at, changes, leases } = revision;
+        for id in leases {
+            let seconds = self.time_to_live(id).await?;
+            self.batch.leases.insert(id, seconds);
+        }
+        self.bytes += size;
+        self.trail.push(&changes);
+        // This write came after the last proof, even if the clock has gone back.
+        let at = at.max(after(self.cursor.proved, TICK));
+        self.arrived = Some(at);
+        self.batch.revisions.push(Arrived { number, at, changes });
         Ok(())
     }
 
@@ -165,22 +207,39 @@ impl<'a> Session<'a> {
         Ok(seconds)
     }
 
+    /// Stores the batch, and leaves the recovery point as it is.
+    async fn flush_unproved(&mut self) -> Result<(), End> {
+        if self.recorder.has_clock_stepped() {
+            // The revisions are good, but their times are not.
+            self.backlog = Some(Backlog { since: self.cursor.proved, last: self.reached() });
+        }
+        self.flush(self.cursor.proved).await
+    }
+
     /// Stores the batch, if it has a revision. It has every write that was acknowledged before `until`.
     async fn flush(&mut self, until: Timestamp) -> Result<(), End> {
-        if !self.batch.revisions.is_empty() {
-            let known = self.backlog.filter(|backlog| backlog.last > self.cursor.revision());
-            // A slow store, a frozen process and a lagging member all show as late arrivals.
-            let late = self.batch.late(self.cursor.proved, self.recorder.period + TOLERANCE);
-            let backlog = known.into_iter().chain(late).max_by_key(|backlog| backlog.last);
-            let lineage = Some(Lineage {
-                follows: self.cursor.mark,
-                marks: self.trail.marks(),
-                seam: self.seam,
-            });
-            let batch = Batch { backlog, lineage, ..std::mem::take(&mut self.batch) };
-            self.recorder.put(&self.cursor.chain, batch, until, self.witness).await?;
+        let next = Cursor { mark: self.trail.end(), proved: until, ..self.cursor.clone() };
+        if self.batch.revisions.is_empty() {
+            self.cursor = next;
+            return Ok(());
         }
-        (self.cursor.mark, self.cursor.proved, self.bytes) = (self.trail.end(), until, 0);
+        let known = self.backlog.filter(|backlog| backlog.last > self.cursor.revision());
+        // A slow store, a frozen process and a lagging member all show as late arrivals.
+        let late = self.batch.late(self.cursor.proved, self.recorder.period + TOLERANCE);
+        let backlog = known.into_iter().chain(late).max_by_key(|backlog| backlog.last);
+        let lineage =
+            Some(Lineage { follows: self.cursor.mark, marks: self.trail.marks(), seam: self.seam });
+        let batch = Batch { backlog, lineage, ..std::mem::take(&mut self.batch) };
+        self.bytes = 0;
+        self.upload = Some((self.recorder.seal(&next, batch, self.witness).await?, next));
+        self.finish_upload().await
+    }
+
+    async fn finish_upload(&mut self) -> Result<(), End> {
+        let Some((sealed, next)) = &self.upload else { return Ok(()) };
+        let stored = self.recorder.put(&self.cursor, sealed).await.map(|()| next.clone());
+        self.upload = None;
+        self.cursor = stored?;
         Ok(())
     }
 }

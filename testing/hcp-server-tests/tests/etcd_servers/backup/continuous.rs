@@ -2,6 +2,7 @@
 
 mod faults;
 mod histories;
+mod last_writes;
 mod limits;
 
 use std::collections::BTreeMap;
@@ -128,7 +129,7 @@ async fn folds_equal_their_source_whatever_is_killed() {
     let first = Running::start(&store, &client);
     first.caught_up().await;
     let mut states = write(&cluster, 0, 120, random).await;
-    // A revision of 3 MB comes in fragments.
+    // A revision of 3 MB exceeds the largest request.
     let mut etcd = cluster.client(0).await.unwrap();
     for part in 0..3 {
         let keys = (0..100).map(|key| TxnOp::put(format!("/big/{part}{key:010000}"), "", None));

@@ -13,10 +13,10 @@ use crate::backup::formats::step::ClockStep;
 use crate::backup::history::catalog::{BackupCatalog, RecordedRange};
 use crate::backup::history::timeline::TICK;
 use crate::backup::tasks::allowance::Allowance;
+use crate::backup::tasks::continuous::early_watch::EarlyWatch;
 use crate::backup::tasks::continuous::end::Gap;
 use crate::backup::tasks::continuous::etcd::Live;
 use crate::backup::tasks::continuous::resume::Start;
-use crate::backup::tasks::underway::Underway;
 use crate::backup::{Backup, BackupError};
 use crate::time::after;
 
@@ -24,7 +24,9 @@ use crate::time::after;
 const RIVAL_SILENCE: Duration = Duration::from_secs(15);
 
 impl Recorder {
-    pub(super) async fn find_start(&self) -> Result<(Live, Start), BackupError> {
+    pub(super) async fn find_start(
+        &self,
+    ) -> Result<(Live, Start, Option<EarlyWatch>), BackupError> {
         self.memory().writer = None;
         loop {
             // An etcd that is down must cost no requests to the store.
@@ -37,7 +39,7 @@ impl Recorder {
             let mut spans = catalog.recorded_ranges();
             spans.retain(|recorded_range| !catalog.is_superseded(recorded_range.chain));
             if let Some(start) = self.start_at_end(&catalog, &spans, &live).await? {
-                return Ok((live, start));
+                return Ok((live, start, None));
             }
             if let Some(newest) = spans.first() {
                 self.check_name_is_free(newest, &live).await?;
@@ -46,11 +48,11 @@ impl Recorder {
                 self.store_step(base, &catalog).await?;
                 let mut start = Start::at_base(base);
                 start.needs_hash = true;
-                return Ok((live, start));
+                return Ok((live, start, None));
             }
             if self.may_take_base(&live) {
-                let start = self.take_base(&catalog, &live).await?;
-                return Ok((live, start));
+                let (start, early) = self.take_base(&catalog, &live).await?;
+                return Ok((live, start, early));
             }
             while !self.may_take_base(&self.etcd.find_member(&self.cluster).await?) {
                 sleep(self.period).await;
@@ -124,7 +126,9 @@ impl Recorder {
     ) -> Option<&'a Backup> {
         catalog.taken().find(|backup| !catalog.is_misdated(backup)).filter(|base| {
             (base.born.is_some() || base.revision == live.position.revision)
-                && newest.is_none_or(|old| base.time > after(old.span.until, TICK))
+                && newest.is_none_or(|old| {
+                    base.time > after(old.span.until, TICK) && !catalog.is_base(base, old.chain)
+                })
                 && self.may_begin(&Start::at_base(base), live)
         })
     }
@@ -167,11 +171,16 @@ impl Recorder {
         Ok(())
     }
 
-    async fn take_base(&self, earlier: &BackupCatalog, live: &Live) -> Result<Start, BackupError> {
+    async fn take_base(
+        &self,
+        earlier: &BackupCatalog,
+        live: &Live,
+    ) -> Result<(Start, Option<EarlyWatch>), BackupError> {
         self.now();
         let steps = self.memory().clock.steps;
-        let running = self.underway.as_ref().map(Underway::begin);
-        let taken = self.etcd.back_up(&self.store, &self.cluster).await;
+        let running = self.underway.begin();
+        let backup = self.etcd.back_up(&self.store, &self.cluster);
+        let (taken, early) = EarlyWatch::during(&*self.etcd, live, backup).await;
         drop(running);
         self.count_base(live);
         info!(
@@ -182,12 +191,18 @@ impl Recorder {
         );
         let base = taken?;
         self.store_step(&base, earlier).await?;
+        let mut start = Start::at_base(&base);
+        start.is_new_base = true;
+        let early = match early.filter(|_| start.cursor.chain.owner == live.owner) {
+            Some(early) => early.spanning(start.cursor.revision()).await,
+            None => None,
+        };
         let mut memory = self.memory();
         memory.settled_steps = steps;
         if memory.clock.steps == steps {
             memory.clock.repeated.clear();
         }
-        Ok(Start::at_base(&base))
+        Ok((start, early))
     }
 
     async fn store_step(&self, base: &Backup, earlier: &BackupCatalog) -> Result<(), BackupError> {

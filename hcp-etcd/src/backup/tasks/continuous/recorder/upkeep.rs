@@ -7,7 +7,6 @@ use tokio::time::{sleep, sleep_until};
 use tracing::warn;
 
 use super::{PERIODS, Recorder};
-use crate::backup::formats::chain::ChainId;
 use crate::backup::history::catalog::BackupCatalog;
 use crate::backup::tasks::continuous::end::{End, Gap};
 use crate::backup::tasks::continuous::resume::Cursor;
@@ -22,19 +21,7 @@ impl Recorder {
         loop {
             sleep(self.period * PERIODS).await;
             let Some(cursor) = self.memory().cursor.clone() else { continue };
-            let mut catalog = Box::pin(self.own_coverage()).await?;
-            // A listing can miss the files that another recorder is merging.
-            if !reaches(&catalog, &cursor) {
-                catalog = Box::pin(self.own_coverage()).await?;
-            }
-            if !reaches(&catalog, &cursor) {
-                let object = cursor.chain.directory(&self.cluster).to_string();
-                let problem = "lacks a file of recorded changes or a backup that was stored \
-                    earlier, so some points in time may no longer be restorable; the continuous \
-                    backup tries to resume by itself"
-                    .to_owned();
-                return Err(BackupError::Damaged { object, problem }.into());
-            }
+            let (catalog, _) = Box::pin(self.catalog_with(&cursor)).await?;
             Box::pin(self.check_protection(&catalog)).await?;
             // The session notices a lost member itself. Ending it would add to an overload.
             let live = self.etcd.find_member(&self.cluster).await;
@@ -110,14 +97,4 @@ impl Recorder {
             self.memory().next_hash = None;
         }
     }
-}
-
-/// Returns `true` if a span or a backup has the revision of the cursor.
-fn reaches(catalog: &BackupCatalog, cursor: &Cursor) -> bool {
-    let is_base = |backup: &Backup| {
-        backup.revision >= cursor.revision() && ChainId::of(backup).owner == cursor.chain.owner
-    };
-    let mut own =
-        catalog.recorded_ranges().into_iter().filter(|found| found.chain.id == cursor.chain);
-    own.any(|found| found.span.last_revision >= cursor.revision()) || catalog.taken().any(is_base)
 }
