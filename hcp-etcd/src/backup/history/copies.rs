@@ -281,7 +281,9 @@ impl BackupCatalog {
         }
         // A later backup of the restored cluster shows that only a member was added or removed.
         let has_own_backup = self.taken().any(|backup| backup.revision >= run.revision());
-        !has_own_backup && self.taken().any(|backup| run.is_outlived_by(backup))
+        // So does a later acceptance, if the restored cluster has lost its data.
+        let is_accepted = self.acceptance.is_some_and(|accepted| accepted.until > run.time());
+        !has_own_backup && !is_accepted && self.taken().any(|backup| run.is_outlived_by(backup))
     }
 
     fn pairs_in(&self, backups: &[Backup]) -> Vec<CopyPair> {
