@@ -51,8 +51,10 @@ impl NextAction {
             UpgradeRule::ReleaseUnknown { .. } | UpgradeRule::PoolReleaseUnknown { .. } => {
                 vec![Self::NameRelease]
             }
-            UpgradeRule::ReleaseUnchecked { .. }
-            | UpgradeRule::NoGraph { .. }
+            UpgradeRule::ReleaseUnchecked { .. } if finding.severity == Severity::Refusal => {
+                vec![Self::GiveGraph, Self::AcceptRule]
+            }
+            UpgradeRule::NoGraph { .. }
             | UpgradeRule::NotInGraph { .. }
             | UpgradeRule::NoPath { .. } => vec![Self::GiveGraph],
             // An accepted risk or rule is a warning.
@@ -100,6 +102,10 @@ fn wrapped(error: Cause<'_>) -> Option<Cause<'_>> {
             return Some(inner);
         }
     }
+    #[cfg(any(feature = "objects", feature = "runbooks", feature = "runtime"))]
+    if let Some(shared) = error.downcast_ref::<std::sync::Arc<BackupError>>() {
+        return Some(&**shared);
+    }
     #[cfg(feature = "objects")]
     if let Some(ObjectsError::Backup(inner)) = error.downcast_ref() {
         return Some(inner);
@@ -118,8 +124,13 @@ fn of_backup_error(error: Cause<'_>) -> Option<Vec<NextAction>> {
             NextAction::CorrectImportTime
         }
         BackupError::NotRecorded { last_good: Some(_), .. } => NextAction::NameMoment,
-        BackupError::DataLost(loss) if loss.is_recorded => NextAction::NameMoment,
-        BackupError::NewestInDoubt(_) | BackupError::DataLost(_) => NextAction::NameBackup,
+        BackupError::DataLost(_) | BackupError::MassDeletion(_) => {
+            return Some(vec![NextAction::ChooseLastGood, NextAction::AcceptLoss]);
+        }
+        BackupError::NewestInDoubt(_) => NextAction::NameBackup,
+        other if other.needs_recipients() && other.needs_signing_key() => {
+            return Some(vec![NextAction::GiveRecipients, NextAction::GiveSigningKey]);
+        }
         other if other.needs_recipients() => NextAction::GiveRecipients,
         other if other.needs_signing_key() => NextAction::GiveSigningKey,
         other if other.needs_programs() => NextAction::NamePrograms,
@@ -187,6 +198,7 @@ mod tests {
         for rule in [
             UpgradeRule::NoNodePools,
             UpgradeRule::NotInstalled,
+            UpgradeRule::ReleaseUnchecked { version: "4.17.3".parse().unwrap() },
             UpgradeRule::ServersAtRisk { condition: text(), remedy: "" },
             UpgradeRule::ReconciliationFails { condition: text() },
             UpgradeRule::MayHaveBegun { release: text() },

@@ -25,6 +25,7 @@ impl Ctl {
         self.variables.extend([
             ("HCP_STORE", format!("s3://{}", config.bucket)),
             ("HCP_STORE_ENDPOINT", endpoint),
+            ("HCP_UNENCRYPTED", "1".to_owned()),
             ("AWS_CA_BUNDLE", "ca.crt".to_owned()),
             ("AWS_ACCESS_KEY_ID", S3Server::KEY_ID.to_owned()),
             ("AWS_SECRET_ACCESS_KEY", S3Server::SECRET.to_owned()),

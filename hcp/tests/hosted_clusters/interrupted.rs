@@ -48,11 +48,14 @@ async fn a_restore_is_undone_and_resumed() {
             found = eventually("a segment", PATIENCE, is_recorded) => drop(found.unwrap()),
         }
         let restore = "restore clusters/prod --ca-file ca.crt --yes";
-        undo_and_resume(&ctl, restore, "start etcd: done", async || assert!(has("recorded").await))
+        put("later").await;
+        // `pods/exec` reaches no member here, so the run stores its fold.
+        undo_and_resume(&ctl, restore, "start etcd: done", async || assert!(has("later").await))
             .await;
-        assert!(!has("recorded").await);
+        assert!(has("recorded").await && !has("later").await);
 
         // Members that download their data need the fold in the store.
+        world.old.client("etcd-0").await.unwrap().delete("recorded", None).await.unwrap();
         ctl.ends(&format!("{restore} --at {revision} --delivery presigned-url"), 0).await;
         assert!(has("recorded").await);
     };

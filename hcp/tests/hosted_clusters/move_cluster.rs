@@ -33,7 +33,8 @@ use crate::{change_record, forget_the_dead, keys};
 
 const SEND_TAIL: &str = "send the last writes to the destination";
 
-const MOVE: &str = "move clusters/prod --context old --to-context new --ca-file ca.crt";
+const MOVE: &str =
+    "move clusters/prod --context old --to-context new --ca-file ca.crt --without-whole-backup";
 
 fn give_up_source() -> MoveChoices {
     MoveChoices::default().with_give_up_source(true)
@@ -697,6 +698,10 @@ async fn a_cluster_moves_while_a_client_writes_though_the_process_is_killed() {
     let mut killed = 0;
     let test = async {
         world.is_ready().await;
+        let mut undecided = world.ctl();
+        undecided.variables.push(("HCP_UNENCRYPTED", "0".to_owned()));
+        let refused = undecided.ends(&format!("{MOVE} --dry-run"), 1).await.err;
+        assert!(refused.contains("add --unencrypted"), "{refused}");
         crate::deprecated::a_move_is_begun_and_undone(&world).await;
         // Neither the pods of the destination nor its kubelet can be reached. The API must stay up.
         drop(world.new.hide_pods().await.unwrap());

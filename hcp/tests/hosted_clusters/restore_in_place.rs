@@ -90,7 +90,7 @@ impl World {
         let mut config = s3.config().clone();
         // The pods of etcd have a `localhost` of their own.
         config.endpoint = config.endpoint.map(|url| url.replace("localhost", "127.0.0.1"));
-        let store = BackupStore::s3(&config).unwrap();
+        let store = BackupStore::s3(&config).unwrap().allowing_unencrypted();
         Self { env, etcd, operator, s3, store }
     }
 

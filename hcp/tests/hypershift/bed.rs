@@ -55,7 +55,10 @@ impl Bed {
         eprintln!("kubeconfig: {}", management.env().kubeconfig().display());
         eprintln!("store: {}, trust {}", config.endpoint.as_ref().unwrap(), s3.ca().display());
         let programs = EtcdAssets::find().unwrap().etcd;
-        let store = BackupStore::s3(&config).unwrap().with_programs(programs.parent().unwrap());
+        let store = BackupStore::s3(&config)
+            .unwrap()
+            .allowing_unencrypted()
+            .with_programs(programs.parent().unwrap());
         Some(Self { management, cloud, store, s3 })
     }
 

@@ -180,7 +180,8 @@ pub(crate) async fn move_and_recover(bed: &Bed, ctl: &Ctl) {
     let writer = Writer::start(&[&old, &new]).await;
     let instances = bed.cloud.log();
 
-    let moving = format!("move clusters/prod --to-kubeconfig {kubeconfig} --yes");
+    let moving =
+        format!("move clusters/prod --to-kubeconfig {kubeconfig} --without-whole-backup --yes");
     ctl.interrupt_at(&moving, "[12/").await;
     writer.wait_for_more().await;
     assert_eq!(ctl.json(&format!("{moving} --undo")).await["result"], "undone");

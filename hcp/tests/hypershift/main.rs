@@ -178,7 +178,9 @@ async fn runs_are_rescued_by_hand_on_aws_with_4_21() {
 async fn rescue_by_hand(platform: Platform, version: &str) {
     let Some(bed) = Bed::of(platform, version).boxed_local().await else { return };
     let other = bed.add_side().await;
-    let ctl = ctl::Ctl::of_two(bed.management.env(), other.env());
+    let mut ctl = ctl::Ctl::of_two(bed.management.env(), other.env());
+    // The page imports one encrypted backup among the plain ones.
+    ctl.variables.push(("HCP_UNENCRYPTED", "1".to_owned()));
     bed.run([
         ("a restore", rescue::of_a_restore(&bed, &ctl).boxed_local()),
         (

@@ -269,6 +269,7 @@ impl Fault {
                 | RunbookError::Backup(
                     BackupError::Config(_)
                     | BackupError::Key { .. }
+                    | BackupError::Unprotected(_)
                     | BackupError::OtherHistory { .. },
                 ) => true,
                 RunbookError::Pause(error) => !error.is_retryable(),

@@ -18,7 +18,7 @@ use crate::runbooks::adapter::process::Process;
 use crate::runbooks::data::decision::Probe;
 use crate::runbooks::data::delivery::Delivery;
 use crate::runbooks::data::error::{Fault, Stopped};
-use crate::runbooks::data::location::Location;
+use crate::runbooks::data::location::{Location, Side};
 use crate::runbooks::data::options::{MoveChoices, RecoverChoices, RestoreChoices, RunOptions};
 use crate::runbooks::data::reason::Refusal;
 use crate::runbooks::data::result::RunResult;
@@ -31,6 +31,7 @@ use crate::runbooks::procedures::move_cluster::state::MoveState;
 use crate::runbooks::procedures::recover::state::RecoverState;
 use crate::runbooks::procedures::restore::plan::ResumeMode;
 use crate::runbooks::procedures::restore::state::RestoreState;
+use crate::runbooks::rules::preparation;
 use crate::runbooks::tasks::backup_selector::BackupSelector;
 use crate::runbooks::tasks::move_cluster::{MoveCluster, MovePlan};
 use crate::runbooks::tasks::recover::RecoverCluster;
@@ -190,8 +191,15 @@ impl RunInputs {
         let may_exec = step_loop::attempt(connections, "", |views, now| {
             views.reader(connections.home, now).probe(Probe::MayExec)
         });
+        let is_broken = step_loop::attempt(connections, "", |views, now| {
+            let reader = views.reader(connections.home, now);
+            Ok(connections.home == Side::Only && preparation::exec_is_broken(reader)?)
+        });
         match self.settings.options.delivery {
-            Delivery::Auto => matches!(may_exec.await, Err(Fault::Refused(_))),
+            Delivery::Auto => {
+                matches!(may_exec.await, Err(Fault::Refused(_)))
+                    || matches!(is_broken.await, Ok(true))
+            }
             other => other == Delivery::PresignedUrl,
         }
     }

@@ -42,6 +42,12 @@ pub(crate) fn obstacle(reader: SideReader<'_>) -> Decision<Option<&'static str>>
     })
 }
 
+/// Returns `true` if members run, and `pods/exec` reaches none of them.
+pub(crate) fn exec_is_broken(reader: SideReader<'_>) -> Decision<bool> {
+    Ok(etcd_set(reader)?.workload.ready > 0
+        && if_answered(reader.disks())?.is_none_or(Vec::is_empty))
+}
+
 /// A member that crashes, or lacks its quorum, still shows that its node and its volume work.
 fn obstacle_beside_failed_members(reader: SideReader<'_>) -> Decision<Option<&'static str>> {
     let etcd = &etcd_set(reader)?.workload;

@@ -14,7 +14,7 @@ use crate::runbooks::data::view::object::Namespace;
 use crate::runbooks::data::view::roots::{Cluster, RunPause};
 use crate::runbooks::data::view::settings::hash;
 use crate::runbooks::data::view::workloads::{API_SERVER, DEPLOYMENT, ETCD, STATEFUL_SET};
-use crate::runbooks::model::attempt::attempt;
+use crate::runbooks::model::attempt::{Exit, attempt};
 use crate::runbooks::model::samples::{self, machine, operator, owner, read, secret, workload};
 use crate::runbooks::model::tests::RUN;
 use crate::runbooks::model::world::{DESTINATION, SOURCE, World};
@@ -363,7 +363,7 @@ fn only_a_new_move_needs_a_whole_backup() {
     let refusals = |mut world: World, begun: Option<&MoveState>| {
         let decide = |views: &_, now| plan(begun, &MoveChoices::default(), RUN, views, now);
         let exit = attempt(&mut world, RUN, decide, &mut |_, _| false).err();
-        exit.iter().flat_map(|exit| exit.reasons()).map(|reason| reason.id).collect::<Vec<_>>()
+        exit.iter().flat_map(Exit::reasons).map(|reason| reason.id).collect::<Vec<_>>()
     };
     assert_eq!(refusals(World::new(), None), ["no-way-back"]);
     for step in [Step::Pause, TryStore, StartCluster] {

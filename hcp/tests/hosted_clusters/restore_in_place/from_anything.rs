@@ -272,9 +272,9 @@ async fn a_restore_has_a_newer_recording_and_a_salvage_warns_of_it() {
         stop.cancel();
         running.join_all().await;
 
-        let recorded = state.borrow().revision;
+        let last = state.borrow().revision;
         let default = plan().await;
-        assert!(default.contains(&format!("revision {recorded}")), "{default}");
+        assert!(default.contains(&format!("revision {last}")), "{default}");
         assert!(!default.contains(WARNING), "{default}");
         let named = RestoreChoices::default().with_backup(backup.id());
         let named = world.request(&world.env.client()).choices(named).ready().await.unwrap();

@@ -47,6 +47,21 @@ async fn the_address_for_metrics_has_no_page() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_runtime_is_not_ready_while_its_store_is_gone() {
+    let env = KubeEnv::builder().start().await.unwrap();
+    env.install_crds(&hcp_core::api::crds()).await.unwrap();
+    let (store, volume) = (env.dir().join("store"), env.dir().join("volume"));
+    let config = Config::from_yaml(&format!("store: {{url: '{}'}}", store.display())).unwrap();
+    let served = Served::start(Runtime::from_config(env.client(), &config).unwrap()).await;
+    let is_ready = async || get(served.port, "/readyz").await.contains("200 OK").then_some(());
+    eventually("readiness", PATIENCE, is_ready).await.unwrap();
+    fs::rename(&store, &volume).unwrap();
+    assert!(is_ready().await.is_none() && !store.exists());
+    fs::rename(&volume, &store).unwrap();
+    assert!(is_ready().await.is_some());
+}
+
 /// Returns the status code, or `None` if this CA has not signed the certificate.
 async fn code_over_tls(port: u16, ca: &Path, path: &str, token: &str) -> Option<u16> {
     let mut roots = RootCertStore::empty();
