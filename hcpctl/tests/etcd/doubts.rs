@@ -138,12 +138,39 @@ async fn a_recorder_on_the_old_host_decides_nothing_either() {
 
     let refusal = new.hosts.run("backup export main a.db", 1);
     assert_eq!(exported(&new.hosts, printed(&refusal, "and is gone, add ")), 25);
-    assert!(refusal.contains("if the restored etcd is the production, run `hcpctl backup take main"));
+    assert!(
+        refusal.contains("if the restored etcd is the production, run `hcpctl backup take main")
+    );
     let question = new.hosts.run("backup take main ETCD", 1);
     new.hosts.run(&printed_run(&question, "the restored etcd is the production, "), 0);
     assert_eq!(exported(&new.hosts, ""), 35);
     new.hosts.run(&printed_run(&question, "the older etcd is the production, "), 0);
     assert_eq!(exported(&new.hosts, ""), 26);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_recording_beside_the_backups_of_another_cluster_is_a_doubt() {
+    let mut old = Host::with_keys(20).await;
+    let protect = old.protect().await;
+    let mut hosts = spare_hosts(&old);
+    let mut etcd = hosts.start_all(1).await;
+    put(&mut etcd, 100..150).await;
+    let new = Host { hosts, etcd };
+    new.take_in_doubt();
+    new.hosts.run("backup accept main --yes", 0);
+    // Clocks may differ by two seconds.
+    tokio::time::sleep(std::time::Duration::from_secs(3)).await;
+    put(&mut old.etcd, 20..23).await;
+    protect.caught_up().await;
+
+    let question = new.hosts.run("backup export main a.db", 1);
+    new.hosts.run(&printed_run(&question, "the restored etcd is the production, "), 0);
+    put(&mut old.etcd, 23..25).await;
+    protect.caught_up().await;
+    assert_eq!(exported(&new.hosts, ""), 50);
+    new.take();
+    new.hosts.run(&printed_run(&question, "the older etcd is the production, "), 0);
+    assert_eq!(exported(&new.hosts, ""), 25);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -11,6 +11,8 @@ use jiff::Timestamp;
 
 use super::catalog::BackupCatalog;
 use super::false_losses::{derive_pairs, remove_false_losses};
+use crate::backup::formats::chain::Chain;
+use crate::backup::formats::clock_watch::SKEW;
 use crate::backup::formats::copies::{ChosenClusters, CopyPair, CopyReason};
 use crate::backup::formats::run::Run;
 use crate::backup::{Backup, DataWarning, RestoreRefusal};
@@ -184,7 +186,16 @@ impl BackupCatalog {
             let mut ids = known.iter().map(|pair| [pair.original, pair.copy]);
             ids.any(|ids| ids.contains(&rival.original) && ids.contains(&cluster))
         };
-        chosen.pairs.extend(self.rivals_of(cluster).into_iter().filter(|rival| !is_known(rival)));
+        // An etcd that starts empty gets the same id each time, and its next loss must be noticed.
+        let has_own_data = |rival: &CopyPair| {
+            self.backups.iter().any(|it| it.cluster_id == rival.original && it.loss.is_none())
+        };
+        let rivals = self.rivals_of(cluster).into_iter().filter(has_own_data);
+        chosen.pairs.extend(rivals.filter(|rival| !is_known(rival)));
+        // The recording that has shown a pair will expire.
+        let stored = self.backups.iter().flat_map(Backup::copy_pairs);
+        let stored: Vec<_> = stored.chain(&chosen.pairs).map(|it| (it.original, it.copy)).collect();
+        chosen.pairs.extend(known.iter().filter(|it| !stored.contains(&(it.original, it.copy))));
         // A restore has given the production another id than that in the pair.
         for CopyPair { original, copy, .. } in known {
             if !chosen.clusters.contains(&original) && !chosen.clusters.contains(&copy) {
@@ -297,7 +308,42 @@ impl BackupCatalog {
                 pairs.push(*pair);
             }
         }
+        for chain in self.chains.iter().chain(&self.chains_of_copies) {
+            pairs.extend(self.recorded_pair(chain, backups, &pairs));
+        }
         pairs
+    }
+
+    /// Returns the pair for a cluster at other addresses that was backed up while this chain went
+    /// on. Only the next backup of the chain's cluster would store such a pair.
+    fn recorded_pair(
+        &self,
+        chain: &Chain,
+        backups: &[Backup],
+        known: &[CopyPair],
+    ) -> Option<CopyPair> {
+        let until = chain.until().filter(|_| !self.is_superseded(chain))?;
+        let is_unpaired = |backup: &&Backup| {
+            backup.imported.is_none() && known.iter().all(|pair| pair.copy != backup.cluster_id)
+        };
+        let bases = backups.iter().filter(is_unpaired).filter(|backup| chain.has_base(backup));
+        let original = bases.max_by_key(|backup| backup.time)?;
+        // A cluster that outlives a restore is retired instead.
+        let mut restores = self.restores.iter().chain(&self.restores_of_copies);
+        if restores.any(|run| run.time() > chain.id.began) {
+            return None;
+        }
+        let rivals = backups.iter().filter(is_unpaired).filter(|other| {
+            other.cluster_id != original.cluster_id
+                && other.openshift_id == original.openshift_id
+                && other.is_elsewhere_than(original.members())
+                && other.ancestry.as_ref().is_none_or(|ancestry| ancestry.outlives.is_none())
+                && backups
+                    .iter()
+                    .all(|it| it.cluster_id != other.cluster_id || it.time > chain.id.began)
+                && after(other.time, SKEW) < until
+        });
+        Some(CopyPair::between(original, rivals.min_by_key(|other| other.time)?))
     }
 
     fn judge(&self, pairs: &[CopyPair], cluster: ClusterId, time: Timestamp) -> Option<CopyReason> {

@@ -163,6 +163,9 @@ impl<W: World> Play<'_, W> {
         }
         if is_unmarked && !self.judge.has_backup_of_unmarked_copy {
             self.judge.has_backup_of_unmarked_copy = true;
+            if self.settings.reads_only_status && self.is_protected && self.judge.loss.is_none() {
+                self.record_beside_copy()?;
+            }
             return self.back_up();
         }
         Ok(())

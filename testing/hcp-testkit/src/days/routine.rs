@@ -12,6 +12,8 @@ use super::{
 pub(super) const FIRST_KEYS: usize = 24;
 /// The time that the protector gets for a task. It includes a reserve for a busy machine.
 const PATIENCE: SignedDuration = SignedDuration::from_secs(60);
+/// Two events on different hosts have a known order only if this time lies between them.
+const CLOCK_ERROR: SignedDuration = SignedDuration::from_secs(3);
 /// The number of periods that the protector gets to notice a loss. It need not become ready then.
 const PERIODS_AFTER_LOSS: usize = 16;
 /// The most writes with which the application tries to pass an old revision.
@@ -206,6 +208,24 @@ impl<W: World> Play<'_, W> {
                 None => is_stored && state.problems.is_empty(),
             })
         })
+    }
+
+    /// Lets the protector record a write after the first backup of an unmarked copy. Both clusters
+    /// have then lived at the same time, so no listing may exit with 0.
+    pub(super) fn record_beside_copy(&mut self) -> Played {
+        let later = self.world.now() + CLOCK_ERROR;
+        while self.world.now() <= later {
+            self.world.pause(Pause::Period)?;
+        }
+        self.put(1)?;
+        self.wait_for(FaultKind::NoProtection, "a recorded write", |play, _| {
+            Ok(play.judge.is_present_stored())
+        })?;
+        let listed = self.run(&Command::List)?;
+        if listed.is_success {
+            self.judge.report(FaultKind::FalseSuccess, listed.text);
+        }
+        Ok(())
     }
 
     fn wait_for(
