@@ -156,8 +156,8 @@ pub struct BackupStore {
     /// The same store, if it is a directory.
     pub(super) local: Option<Volume>,
     presence: Option<Arc<Presence>>,
-    /// `false` for a directory, and for the caller's own object store.
-    is_bucket: bool,
+    /// `true` if a first backup needs recipients, or the permission to be unencrypted.
+    needs_encryption_choice: bool,
     pub(super) scratch: PathBuf,
     /// The threads for short calls to the scratch directory, and to that of the programs.
     scratch_threads: FileThreads,
@@ -185,7 +185,7 @@ impl BackupStore {
             folder: Path::default(),
             local: None,
             presence: None,
-            is_bucket: false,
+            needs_encryption_choice: false,
             scratch: std::env::temp_dir(),
             scratch_threads: FileThreads::new(SCRATCH_THREADS),
             programs: PathBuf::new(),
@@ -203,7 +203,7 @@ impl BackupStore {
     }
 
     fn bucket(objects: Arc<dyn ObjectStore>) -> Self {
-        Self { is_bucket: true, ..Self::new(objects) }
+        Self { needs_encryption_choice: true, ..Self::new(objects) }
     }
 
     /// Creates a backup store in an S3 bucket. Does not connect yet.

@@ -10,11 +10,14 @@ use hcp::runtime::ConfigError;
 
 const UNENCRYPTED: &str = "to store the data unencrypted, add --unencrypted";
 pub(crate) const UNSIGNED: &str = "to store the data unsigned, add --unsigned";
-const NEW_STORE: &str = "to begin a new store with what the directory has now, add --new-store";
+const NEW_STORE: &str =
+    "if the store was deleted on purpose, and is not only unmounted, add --new-store";
+const OTHER_STORE: &str = "to give up the backups of the missing store, add --new-store";
 
 /// Returns the hints that follow those for the keys, or `None` for any other error.
 pub(crate) fn hints(error: &anyhow::Error) -> Option<Vec<String>> {
     let hints = match error.chain().find_map(backup_error)? {
+        BackupError::StoreGone { has_other_store: true, .. } => vec![OTHER_STORE],
         BackupError::StoreGone { .. } => vec![NEW_STORE],
         BackupError::Unprotected(missing) => missing.iter().copied().filter_map(waiver).collect(),
         _ => return None,

@@ -73,10 +73,25 @@ fn the_printed_flag_begins_a_new_store_once() {
     ends(user.import("nas").args(hinted_flags(&refusal)), 0);
     ends(&mut user.import("nas"), 0);
     // The first store is now the stranger, although the directory is not empty.
-    fs::remove_dir_all(user.path("nas")).unwrap();
+    fs::rename(user.path("nas"), user.path("hidden")).unwrap();
     fs::rename(user.path("volume"), user.path("nas")).unwrap();
-    ends(&mut user.import("nas"), 3);
+    let refusal = ends(&mut user.import("nas"), 3).1;
+    assert!(refusal.contains("hidden below the mount point: copy them"), "{refusal}");
     ends(&mut user.backup("verify main --new-store", "nas"), 0);
+    ends(Command::new("cp").arg("-r").args([user.path("hidden/."), user.path("nas")]), 0);
+    let listed = ends(&mut user.backup("list main", "nas"), 0).0;
+    assert_eq!(listed.lines().filter(|line| !line.starts_with(' ')).count(), 3, "{listed}");
+}
+
+#[test]
+fn a_job_that_has_only_the_private_key_writes_no_plain_data_into_a_new_store() {
+    let user = User::new();
+    ends(&mut user.import("nas"), 0);
+    user.unmount();
+    let key = fs::canonicalize("../hcp-etcd/tests/data/released/store-2/test-key.txt").unwrap();
+    let refusal = ends(user.import("nas").args(["--new-store", "--identity-file"]).arg(key), 1).1;
+    assert!(refusal.contains("needs recipients"), "{refusal}");
+    assert_eq!(entries(&user.path("nas")), [] as [PathBuf; 0]);
 }
 
 #[test]

@@ -246,17 +246,15 @@ pub enum BackupError {
     #[error("nothing was stored: {}", .0.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))]
     Unprotected(Vec<MissingProtection>),
     /// A directory no longer has the store that was there, as after an unmount.
-    #[error(
-        "the backup store in {} is gone: {}; mount its volume",
-        path.display(),
-        marker.as_ref().map_or_else(|| "the directory is missing or empty".to_owned(), |name| format!("its file {name} is missing"))
-    )]
+    #[error("{}", store_gone(path, marker.as_deref(), *has_other_store))]
     #[non_exhaustive]
     StoreGone {
         /// The directory.
         path: PathBuf,
         /// The file by which the store is recognized, if it has one.
         marker: Option<String>,
+        /// `true` if the directory has the marker of another store.
+        has_other_store: bool,
     },
     /// The newest data in the store are from after a loss, so the caller must choose the data.
     #[error(
@@ -315,6 +313,19 @@ fn damage_remedy(object: &str, problem: &str) -> &'static str {
          earlier revision, or a backup with a later one"
     } else {
         "; use another backup, or take a new one"
+    }
+}
+
+fn store_gone(path: &Path, marker: Option<&str>, has_other_store: bool) -> String {
+    let gone = format!("the backup store in {} is gone", path.display());
+    match marker {
+        Some(name) if has_other_store => format!(
+            "{gone}, and another store is there, which may lack the newest backups; mount the \
+             right volume; backups that were written during an unmount are hidden below the mount \
+             point: copy them into this store, with the file {name}"
+        ),
+        Some(name) => format!("{gone}: its file {name} is missing; mount its volume"),
+        None => format!("{gone}: the directory is missing or empty; mount its volume"),
     }
 }
 

@@ -19,7 +19,7 @@ pub enum MissingProtection {
     RequiredEncryption,
     /// The file that requires encryption cannot be read, and the new data would not be encrypted.
     UnreadableRule,
-    /// The bucket has no backup yet, and nobody has chosen between encrypted and unencrypted data.
+    /// A bucket or a replaced store has no backup yet, and nobody has chosen between encrypted and unencrypted data.
     EncryptionChoice,
     /// The earlier backups are signed, and the new data would not be.
     Signature,
@@ -81,8 +81,8 @@ impl fmt::Display for MissingProtection {
                  be read, and no recipients (public age keys) are given"
             }
             Self::EncryptionChoice => {
-                "the first backup in a bucket needs recipients (public age keys), or the setting \
-                 `unencrypted`, with which each reader of the bucket can read all Secrets"
+                "the first backup in this store needs recipients (public age keys), or the setting \
+                 `unencrypted`, with which each reader of the store can read all Secrets"
             }
             Self::Signature => "the earlier backups are signed, but no signing key is given",
         })

@@ -185,7 +185,10 @@ impl StoreConfig {
         if !self.new_store {
             remembered.iter().try_for_each(RememberedStore::check)?;
         }
-        BackupStore::remembered_directory(path, remembered)
+        let mut store = BackupStore::remembered_directory(path, remembered)?;
+        // Such a writer may have encrypted only because the earlier backups were encrypted.
+        store.needs_encryption_choice = self.new_store && self.identity_file.is_some();
+        Ok(store)
     }
 
     fn s3(&self, bucket: &str) -> Result<BackupStore, BackupError> {

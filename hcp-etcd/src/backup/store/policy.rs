@@ -100,7 +100,7 @@ impl BackupStore {
                     writer.codec.encrypt_like(&encoded.encoding);
                 }
                 missing.extend((!writer.encrypts()).then_some(MissingProtection::Encryption));
-            } else if folders.is_empty() && self.is_bucket {
+            } else if folders.is_empty() && self.needs_encryption_choice {
                 missing.push(MissingProtection::EncryptionChoice);
             }
         }

@@ -84,6 +84,7 @@ impl StoreSign {
             Ok(false) | Err(_) => Err(BackupError::StoreGone {
                 path: root.to_owned(),
                 marker: self.marker().map(str::to_owned),
+                has_other_store: Self::of_directory(root).marker().is_some(),
             }),
         }
     }
