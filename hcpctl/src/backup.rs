@@ -29,14 +29,14 @@ use crate::consent::Consent;
 use crate::endpoints::{Endpoints, has_variables};
 use crate::etcd::target::Place;
 use crate::events::Events;
-use crate::exit::Exit;
+use crate::exit::{Finding, Findings};
 use crate::hints::with_hints;
-use crate::invocation;
 use crate::objects::{Diff, Get, History};
 use crate::output::{Output, lines, note};
 use crate::progress::{Bar, during};
 use crate::selection::{Answer, Selection};
-use crate::store::{Store, find_or_fold, list_command, with_programs};
+use crate::store::{Store, find_or_fold, with_programs};
+use crate::{doubt, invocation};
 
 #[derive(clap::Subcommand)]
 pub(crate) enum Command {
@@ -76,7 +76,7 @@ pub(crate) enum Command {
     Drill {
         #[command(flatten)]
         clusters: Selection,
-        /// The id of the backup [default: the newest]
+        /// The id of the backup [default: the newest data, including recorded changes]
         #[arg(long, value_name = "ID", conflicts_with = "selector")]
         backup: Option<String>,
         /// Use this point in time instead of a backup: latest, last-good, a revision, or a time such as 2026-01-31T03:00:00Z
@@ -126,7 +126,7 @@ pub(crate) struct Save {
 }
 
 impl Command {
-    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         match self {
             Self::Take { clusters, whole, endpoints, place, store } => {
                 if whole {
@@ -166,10 +166,9 @@ impl Command {
                         taken
                             .with_context(|| format!("cannot back up {cluster} on {management}"))?
                     };
-                    warn_of_loss(&backup);
                     record_backup(&management, &name, &backup).await;
                     name_gaps(&management, &name, whole).await;
-                    Answer::new(rows(from_ref(&backup)), &backup, Exit::Done)
+                    taken(&store, &backup).await
                 };
                 clusters.each(output, take).await
             }
@@ -188,7 +187,7 @@ impl Command {
                         Printable::new(&backup.cluster)
                     ));
                     let drill = with_programs(store, programs.as_deref()).drill(&backup).await?;
-                    Answer::new(&drill, &drill, Exit::Done)
+                    Answer::new(&drill, &drill, Findings::NONE)
                 };
                 let name = clusters.name().unwrap_or_default();
                 if let Some(file) = store.open_file(name, backup.as_deref(), at).await? {
@@ -208,10 +207,10 @@ impl Command {
             Self::Delete(delete) => delete.run(kube, output).await,
             Self::Prune(prune) => prune.run(kube, output).await,
             Self::Accept(accept) => accept.run(kube, output).await,
-            Self::Salvage(save) => Box::pin(save.run(kube, output)).await.map(|()| Exit::Done),
-            Self::Get(get) => get.run(kube, output).await.map(|()| Exit::Done),
+            Self::Salvage(save) => Box::pin(save.run(kube, output)).await.map(|()| Findings::NONE),
+            Self::Get(get) => get.run(kube, output).await.map(|()| Findings::NONE),
             Self::History(history) => history.run(kube, output).await,
-            Self::Diff(diff) => diff.run(kube, output).await.map(|()| Exit::Done),
+            Self::Diff(diff) => diff.run(kube, output).await.map(|()| Findings::NONE),
         }
     }
 }
@@ -255,7 +254,7 @@ impl Save {
     }
 }
 
-async fn list_names(store: &BackupStore, output: Output) -> Result<Exit> {
+async fn list_names(store: &BackupStore, output: Output) -> Result<Findings> {
     let names = store.clusters().await?;
     output.either(lines(names.iter().map(|name| Printable::new(name))), &names)?;
     if names.is_empty() {
@@ -264,7 +263,7 @@ async fn list_names(store: &BackupStore, output: Output) -> Result<Exit> {
             directly below the store's path were searched",
         );
     }
-    Ok(Exit::Done)
+    Ok(Finding::Problem.when(names.is_empty()))
 }
 
 async fn list(
@@ -300,8 +299,9 @@ async fn list(
     if !branches.is_trivial() {
         note(branches);
     }
-    let is_good = flawed.is_empty() && recorded.is_whole();
-    Answer::new(rows(&backups), &backups, Exit::refused_unless(is_good))
+    let is_good = !backups.is_empty() && flawed.is_empty() && recorded.is_whole();
+    let findings = Finding::Problem.when(!is_good).and(doubt::check(store, cluster).await);
+    Answer::new(rows(&backups), &backups, findings)
 }
 
 /// Fails unless the `HostedCluster` exists. An empty list for a misspelt name would look like a
@@ -357,32 +357,25 @@ async fn take_any(client: &Client, name: &str, store: &BackupStore) -> Result<An
         ));
     }
     let backup = during("backing up", store.take(name, client)).await?;
-    warn_of_loss(&backup);
-    Answer::new(rows(from_ref(&backup)), &backup, Exit::Done)
+    taken(store, &backup).await
 }
 
-/// A scheduled job may discard the result, and keep only these lines.
-fn warn_of_loss(backup: &Backup) {
-    let cluster = Printable::new(&backup.cluster);
-    let accept = ShellCommand::new("hcpctl backup accept").arg(&backup.cluster);
-    if backup.is_of_copy() {
+/// Returns the answer for a backup that is stored. It may show that etcd has lost data.
+async fn taken(store: &BackupStore, backup: &Backup) -> Result<Answer> {
+    let findings = doubt::check(store, &backup.cluster).await;
+    if !findings.is_empty() {
+        note("note: the new backup is stored, and nothing is rolled back");
+    } else if backup.is_of_copy() {
+        let accept = ShellCommand::new("hcpctl backup accept").arg(&backup.cluster);
         note(format!(
-            "warning: this etcd is a copy of {cluster} (a second cluster, restored beside the original), \
+            "warning: this etcd is a copy of {} (a second cluster, restored beside the original), \
              so no restore chooses its backups by default; back it up under another name\n  \
              hint: if this etcd has become the production cluster, run `{}`",
+            Printable::new(&backup.cluster),
             accept.flag("--backup", backup.id())
         ));
-    } else if let Some(loss) = backup.open_loss() {
-        note(format!(
-            "warning: {loss}\n  hint: the new backup is stored, and nothing is rolled back; to see the backups from before the loss, run `{}`\n  \
-             hint: a restore now refuses to use the newest backup by default; to declare the present data correct, and end that refusal, run `{accept}`",
-            list_command(&backup.cluster)
-        ));
-    } else if let Some(deletion) = backup.open_deletion() {
-        note(format!(
-            "warning: {deletion}\n  hint: to undo the deletion, and to drop all later writes, restore {cluster} with --at last-good\n  hint: if the deletion was intended, run `{accept}`"
-        ));
     }
+    Answer::new(rows(from_ref(backup)), backup, findings)
 }
 
 /// Works on the backups of each cluster. A name without a namespace counts if the store knows it.
@@ -392,10 +385,10 @@ async fn each_stored(
     kube: &Kube,
     output: Output,
     work: impl AsyncFn(&str) -> Result<Answer>,
-) -> Result<Exit> {
+) -> Result<Findings> {
     if let Some(name) = clusters.name().filter(|name| kube.is_free_name(name)) {
         if store.recent_listing(name, None).await? == Listing::default() {
-            return Err(Exit::Usage.because(format!(
+            return Err(Finding::Usage.because(format!(
                 "the store has no backup of {name:?}; for a hosted cluster, write NAMESPACE/NAME, or add -n"
             )));
         }

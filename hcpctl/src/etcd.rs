@@ -27,7 +27,7 @@ use crate::cluster::Kube;
 use crate::consent::Consent;
 use crate::endpoints::Endpoints;
 use crate::events::Events;
-use crate::exit::{Exit, causes};
+use crate::exit::{Finding, Findings, causes};
 use crate::output::{Output, lines, note};
 use crate::progress::{Bar, fitted};
 use crate::time::duration;
@@ -89,7 +89,7 @@ struct Narrator {
 }
 
 impl Command {
-    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    pub(crate) async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         match self {
             Self::Status(status) => Box::pin(status.run(kube, output)).await,
             Self::Repair(repair) => Box::pin(repair.run(kube, output)).await,
@@ -102,13 +102,13 @@ impl Command {
 }
 
 impl Repair {
-    async fn run(self, kube: &Kube, output: Output) -> Result<Exit> {
+    async fn run(self, kube: &Kube, output: Output) -> Result<Findings> {
         if !self.target.is_given() {
             let place = &self.target.place;
             place.check_unused()?;
             let client = self.endpoints.or_variables(false).connect(&place.credentials).await?;
             let client = client.ok_or_else(|| {
-                Exit::Usage.because(
+                Finding::Usage.because(
                     "--member needs --endpoints with the client URL of a member that still works",
                 )
             })?;
@@ -121,7 +121,7 @@ impl Repair {
             let reasons = lines(obstacles.iter().map(|obstacle| format!("  because {obstacle}")));
             let text = format!("refused: {subject} cannot be repaired safely\n{reasons}");
             output.either(text, &json!({ "outcome": "refused", "obstacles": obstacles }))?;
-            return Ok(Exit::Refused);
+            return Ok(Finding::Refusal.into());
         }
         let mut policy = RecoveryPolicy::default();
         policy.replace_after = self.replace_after;
@@ -140,12 +140,12 @@ impl Repair {
             "Repair the etcd of {subject}.\n{text}\n\nThe plan adapts when the members' state \
              changes. A member that has been failing for {:#} (--replace-after) is replaced\nif \
              the other members have a quorum. Before that, a snapshot is saved in {}.\nThat \
-             snapshot is not encrypted; delete it when etcd is healthy.",
+             snapshot is not encrypted, and is deleted when etcd is healthy.",
             SignedDuration::try_from(self.replace_after)?,
             self.directory.display()
         );
         if !self.consent.ask(&management, plan, &json, output).await? {
-            return Ok(Exit::Done);
+            return Ok(Finding::Refusal.when(turn.plan.is_refusal()));
         }
         let events = subject.events(&management);
         events.write(Reason::EtcdRepairStarted, format!("plan: {}", turn.plan.action)).await;
@@ -187,21 +187,21 @@ fn conclude(
     ended: Result<Outcome, RecoveryError>,
     subject: &Subject,
     output: Output,
-) -> Result<Exit> {
+) -> Result<Findings> {
     let outcome = ended.map_err(|error| match &error {
         RecoveryError::Unproved { refusal, .. } => {
-            Exit::Failed.because(format!("{error}{}", subject.next(&refusal.reasons)))
+            Finding::Failure.because(format!("{error}{}", subject.next(&refusal.reasons)))
         }
         _ => error.into(),
     })?;
-    let (exit, next) = match &outcome {
-        Outcome::Healthy(_) => (Exit::Done, String::new()),
-        Outcome::Refused(plan) => (Exit::Refused, subject.next(&plan.reasons)),
-        Outcome::TimedOut(plan) => (Exit::Failed, subject.next(&plan.reasons)),
-        _ => (Exit::Failed, String::new()),
+    let (findings, next) = match &outcome {
+        Outcome::Healthy(_) => (Findings::NONE, String::new()),
+        Outcome::Refused(plan) => (Finding::Refusal.into(), subject.next(&plan.reasons)),
+        Outcome::TimedOut(plan) => (Finding::Failure.into(), subject.next(&plan.reasons)),
+        _ => (Finding::Failure.into(), String::new()),
     };
     output.either(format!("{outcome}{next}"), &outcome)?;
-    Ok(exit)
+    Ok(findings)
 }
 
 impl Narrator {

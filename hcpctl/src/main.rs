@@ -11,6 +11,7 @@ mod consent;
 mod dashboard;
 mod destination;
 mod doctor;
+mod doubt;
 mod dump;
 mod endpoints;
 mod etcd;
@@ -52,7 +53,7 @@ use clap_complete::Shell;
 use tracing_subscriber::filter::LevelFilter;
 
 use crate::cluster::Kube;
-use crate::exit::Exit;
+use crate::exit::{Finding, Findings};
 use crate::output::{Output, print};
 use crate::service::log::{self, CommandKind, LogFormat, note_with_examples};
 use crate::signal::interruptible;
@@ -140,6 +141,10 @@ enum Command {
 }
 
 fn main() -> ExitCode {
+    parse_and_run().exit_status().into()
+}
+
+fn parse_and_run() -> Findings {
     let line: Vec<_> =
         std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
     let matches = match command_line().try_get_matches() {
@@ -151,23 +156,23 @@ fn main() -> ExitCode {
         }
         Err(error) => {
             note_with_examples(&slips::explain(error, &command_line(), &line));
-            return Exit::Usage.into();
+            return Finding::Usage.into();
         }
     };
     let cli = Cli::from_arg_matches(&matches);
     let cli = cli.unwrap_or_else(|error| error.format(&mut command_line()).exit());
     if cli.parse_only {
-        return Exit::Done.into();
+        return Findings::NONE;
     }
     invocation::remember(matches.clone());
     let report = |error| {
-        let exit = exit::report(&error, None);
+        let findings = exit::report(&error, None);
         if let Some(advice) = slips::after_failure(&error, &command_line(), &matches, &line) {
             note_with_examples(&advice);
         }
-        exit
+        findings
     };
-    start(cli).unwrap_or_else(report).into()
+    start(cli).unwrap_or_else(report)
 }
 
 fn command_line() -> clap::Command {
@@ -175,7 +180,7 @@ fn command_line() -> clap::Command {
 }
 
 #[expect(clippy::disallowed_methods, reason = "this program is the host, and chooses its TLS")]
-fn start(cli: Cli) -> Result<Exit> {
+fn start(cli: Cli) -> Result<Findings> {
     let provider = rustls::crypto::ring::default_provider();
     provider.install_default().map_err(|_| anyhow!("TLS is set up already"))?;
     hcp::core::user_agent::install(concat!("hcpctl/", env!("CARGO_PKG_VERSION")))?;
@@ -205,7 +210,7 @@ fn start(cli: Cli) -> Result<Exit> {
     result
 }
 
-async fn run(Cli { command, kube, output, .. }: Cli) -> Result<Exit> {
+async fn run(Cli { command, kube, output, .. }: Cli) -> Result<Findings> {
     const AGAIN: &str = "to resume, run the same command again";
     const ANEW: &str = "to start over, run the command again";
     let kube = &kube;
@@ -242,14 +247,14 @@ async fn run(Cli { command, kube, output, .. }: Cli) -> Result<Exit> {
         Command::Version => {
             let json = serde_json::json!({ "version": env!("CARGO_PKG_VERSION"), "commit": env!("HCPCTL_COMMIT") });
             output.either(Cli::command().render_version().trim_end(), &json)?;
-            Ok(Exit::Done)
+            Ok(Findings::NONE)
         }
         Command::Completion { shell } => {
             output.only_text()?;
             let mut script = Vec::new();
             clap_complete::generate(shell, &mut command_line(), "hcpctl", &mut script);
             print(String::from_utf8(script)?)?;
-            Ok(Exit::Done)
+            Ok(Findings::NONE)
         }
     }
 }

@@ -108,6 +108,8 @@ fn an_upgrade_check_names_the_flags_for_a_graph_and_for_an_accepted_rule() {
     let followed = "--to 4.17.14=example.com/release:4.17.14 --accept no-node-pools";
     let allowed = check(&format!("{followed} {GRAPH}"), 0);
     assert!(!allowed.contains("hint:"), "{allowed}");
+    assert!(check(followed, 1).contains("refusal release-unchecked"));
+    check(&format!("{followed} --accept release-unchecked"), 0);
 }
 
 #[test]

@@ -10,7 +10,9 @@ use hcp::core::pause::{
 };
 use hcp::core::upgrade::{Fleet, Release, UpgradePolicy};
 use hcp::dump::Dump;
-use hcp::etcd::backup::{BackupStore, DataChoice, Moment, Recipients, Recorder, S3Config, Schedule};
+use hcp::etcd::backup::{
+    BackupStore, DataChoice, Moment, Recipients, Recorder, S3Config, Schedule,
+};
 use hcp::etcd::kube::HostedEtcd;
 use hcp::etcd::recovery::Depth;
 use hcp::etcd::{DiagnosisPolicy, EtcdMetrics, History, Monitor, diagnose};
@@ -198,7 +200,10 @@ pub async fn restore_one_host(store: BackupStore) -> Result {
     Ok(())
 }
 
-pub async fn restore_all(store: BackupStore, members: Vec<hcp::etcd::snapshot::RestoreMember>) -> Result {
+pub async fn restore_all(
+    store: BackupStore,
+    members: Vec<hcp::etcd::snapshot::RestoreMember>,
+) -> Result {
     let chosen = store.choose("main", &DataChoice::default()).await?; // fails if the data are in doubt
     chosen.store.restore(&chosen.backup, &members).await?;
     Ok(())
@@ -229,7 +234,8 @@ pub async fn open_store(client: hcp::etcd::Client) -> Result<hcp::etcd::backup::
 }
 
 pub async fn back_up(client: Client) -> Result {
-    let store = BackupStore::s3(&S3Config::new("my-bucket", "eu-central-1"))?.allowing_unencrypted();
+    let store =
+        BackupStore::s3(&S3Config::new("my-bucket", "eu-central-1"))?.allowing_unencrypted();
     let etcd = HostedEtcd::of_namespace(&client, "clusters-prod").await?;
     let backup = store.take("clusters/prod", &etcd.client()?).await?;
     println!("{}", store.drill(&backup).await?); // needs etcd on PATH

@@ -41,7 +41,7 @@ pub(super) const EXAMPLES: &[(&str, &str, &str)] = &[
     ("etcd maintain", "Print the plan",
         "clusters/prod --dry-run"),
     ("backup take", "Back up etcd to S3",
-        "clusters/prod --store s3://backups --region eu-central-1"),
+        "clusters/prod --store s3://backups --region eu-central-1 --recipients-file recipients.txt"),
     ("backup take", "For disaster recovery, to the store in HCP_STORE",
         "clusters/prod --whole --recipients-file recipients.txt"),
     ("backup take", "Any etcd, under the name main in the store",
@@ -88,7 +88,7 @@ pub(super) const EXAMPLES: &[(&str, &str, &str)] = &[
         "clusters/prod --source-is-off --identity-file key.txt --dry-run"),
     ("recover", "Check whether a standby site can recover all clusters in HCP_STORE",
         "--all --dry-run --context standby --identity-file key.txt"),
-    ("move", "Move through the store in HCP_STORE, with a limit on the downtime",
+    ("move", "Move through the store in HCP_STORE, with your own limit on the downtime",
         "clusters/prod --context old --to-context new --max-outage 15m \\\n    \
          --recipients-file recipients.txt --identity-file key.txt"),
     ("clean-up", "When the lost management cluster comes back",

@@ -6,7 +6,8 @@ use hcp_testkit::days::{RealWorld, in_parallel};
 
 /// Seeds of the manual's table, a recorded mass deletion (1), a healthy day with S3 (7), and a
 /// recorded clean-up before a loss (3,000,001).
-const SEEDS: &[u64] = &[10_000_007, 10_000_012, 1_000_001, 1_000_002, 3_000_001, 21, 1, 3, 7, 24, 371, 649];
+const SEEDS: &[u64] =
+    &[10_000_007, 10_000_012, 1_000_001, 1_000_002, 3_000_001, 21, 1, 3, 7, 24, 371, 649];
 /// A day spends most of its time waiting.
 const JOBS: usize = 4;
 

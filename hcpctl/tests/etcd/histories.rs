@@ -290,7 +290,8 @@ async fn neither_a_backup_in_its_middle_nor_an_older_version_hides_a_mass_deleti
         assert!(taken.contains("most of the 100 keys were deleted"));
 
         // Version 0.1.3 writes neither field.
-        let name = format!("store/main/{}.json", id_in(&host.take_in_doubt()).split('-').next().unwrap());
+        let name =
+            format!("store/main/{}.json", id_in(&host.take_in_doubt()).split('-').next().unwrap());
         let path = host.hosts.path(&name);
         let mut manifest: serde_json::Map<_, _> =
             serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();

@@ -168,6 +168,7 @@ impl Hosts {
         command
             .current_dir(&self.dir)
             .env("HCP_STORE", "store")
+            .env("XDG_STATE_HOME", self.path("state"))
             .env("PATH", format!("{programs}:/usr/bin:/bin"));
         command
     }

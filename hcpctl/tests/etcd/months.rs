@@ -75,6 +75,7 @@ async fn one_process_follows_members_and_credentials_and_outlasts_faults() {
             config.endpoint.as_ref().unwrap()
         ));
         command
+            .env("HCP_UNENCRYPTED", "1")
             .env("AWS_ACCESS_KEY_ID", S3Server::KEY_ID)
             .env("AWS_SECRET_ACCESS_KEY", S3Server::SECRET)
             .env("AWS_CA_BUNDLE", s3.ca());

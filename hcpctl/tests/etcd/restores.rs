@@ -47,12 +47,11 @@ async fn all_hosts_lose_their_data_and_at_most_ten_seconds_of_writes() {
     // The supervisors start empty members, and `protect` backs them up.
     hosts.start_all(3).await;
     protect.wait_for("/metrics", |text| text.contains("reason=\"etcd-down\"")).await;
-    let is_stored =
-        async || {
-            let listed = hosts.command("backup list main").output().unwrap();
-            let is_named = String::from_utf8_lossy(&listed.stdout).contains("taken after a loss");
-            (is_named && listed.status.code() == Some(1)).then_some(())
-        };
+    let is_stored = async || {
+        let listed = hosts.command("backup list main").output().unwrap();
+        let is_named = String::from_utf8_lossy(&listed.stdout).contains("taken after a loss");
+        (is_named && listed.status.code() == Some(1)).then_some(())
+    };
     hcp_testkit::eventually("a backup of the empty etcd", PATIENCE, is_stored).await.unwrap();
     let refusal = hosts.run(&restore(0, ""), 1);
     let moment = printed(&refusal, "the loss, add ");

@@ -121,7 +121,9 @@ impl Stage {
     async fn check(&mut self, row: Row) {
         let file = self.hosts.path("secret");
         fs::write(&file, self.secret).unwrap();
-        let _ = fs::remove_dir_all(self.hosts.path("store"));
+        for directory in ["store", "state"] {
+            let _ = fs::remove_dir_all(self.hosts.path(directory));
+        }
         let is_json = matches!(row, Row::LogsEachBackupOnceInJson);
         let mut service = self.start(if is_json { "--log-format json" } else { "" });
         self.works(&service).await;
@@ -275,8 +277,8 @@ async fn a_running_backup_ends_after_sigterm() {
             is_upload.then_some(KubeFault::Before(Harm::Delay(Duration::from_secs(4))))
         });
         let endpoint = server.config().endpoint.as_ref().unwrap();
-        let mut command =
-            hosts.command(&format!("{line} --store s3://backups --endpoint {endpoint}"));
+        let mut command = hosts
+            .command(&format!("{line} --store s3://backups --endpoint {endpoint} --unencrypted"));
         with_keys(&mut command).env("AWS_CA_BUNDLE", server.ca());
         let log = hosts.path("upload.log");
         let mut process = Process(command.stderr(File::create(&log).unwrap()).spawn().unwrap());
@@ -304,7 +306,7 @@ async fn a_stop_warns_if_the_store_lacks_the_last_writes() {
         fs::write(hosts.path(&store), "").unwrap();
         put(&mut etcd, 0..3).await;
         signal(&service.process, Signal::TERM);
-        service.process.0.wait().unwrap();
+        assert_eq!(service.process.0.wait().unwrap().code(), Some(1), "{}", service.log());
         assert!(service.log().contains("later writes are not recorded"), "{}", service.log());
     }
 }

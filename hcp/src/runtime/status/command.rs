@@ -183,6 +183,12 @@ impl KnownStore {
         if config.plain_snapshots {
             command = command.arg("--plain-snapshots");
         }
+        if config.unencrypted {
+            command = command.arg("--unencrypted");
+        }
+        if config.unsigned {
+            command = command.arg("--unsigned");
+        }
         command = with_flag(command, "--saved-key", &config.saved_keys);
         command = with_file(command, "--signing-key-file", config.signing_key_file.as_deref());
         if let Some(file) = &config.recipients_file {
