@@ -41,7 +41,8 @@ pub(super) const EXAMPLES: &[(&str, &str, &str)] = &[
     ("etcd maintain", "Print the plan",
         "clusters/prod --dry-run"),
     ("backup take", "Back up etcd to S3",
-        "clusters/prod --store s3://backups --region eu-central-1 --recipients-file recipients.txt"),
+        "clusters/prod --store s3://backups --region eu-central-1 \\\n    \
+         --recipients-file recipients.txt"),
     ("backup take", "For disaster recovery, to the store in HCP_STORE",
         "clusters/prod --whole --recipients-file recipients.txt"),
     ("backup take", "Any etcd, under the name main in the store",

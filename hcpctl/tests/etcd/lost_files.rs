@@ -209,7 +209,7 @@ async fn a_backup_says_that_it_begins_a_new_store() {
     assert!(!host.take().contains(CREATED));
     fs::rename(host.hosts.path("store"), host.hosts.path("unmounted")).unwrap();
     let refusal = host.hosts.run("backup take main ETCD", 3);
-    let flag = printed(&refusal, "has now, add ");
+    let flag = printed(&refusal, "only unmounted, add ");
     assert!(host.hosts.run(&format!("backup take main ETCD {flag}"), 0).contains(CREATED));
     assert!(!host.take().contains(CREATED));
 }
