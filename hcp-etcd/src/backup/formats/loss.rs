@@ -56,8 +56,12 @@ pub(in crate::backup) struct Acceptance {
 
 impl Acceptance {
     pub(in crate::backup) fn covers(&self, deletion: &MassDeletion) -> bool {
-        deletion.time < self.until
-            || deletion.time == self.until && self.recorded > Some(deletion.last_candidate)
+        self.covers_changes(deletion.time, deletion.last_candidate.saturating_add(1))
+    }
+
+    /// Returns `true` if the decision is about the changes after the backup of this time, up to this revision.
+    pub(in crate::backup) fn covers_changes(&self, backup: Timestamp, revision: u64) -> bool {
+        backup < self.until || backup == self.until && self.recorded >= Some(revision)
     }
 }
 

@@ -16,6 +16,9 @@ pub(in crate::backup) struct Sample {
     pub(in crate::backup) digest: u32,
     /// Some keys, the last modified first.
     pub(in crate::backup) landmarks: Vec<SampledKey>,
+    /// The `created` and the `name_check` of the last deleted keys. Only a loss brings one back.
+    #[serde(default, rename = "deleted_1", skip_serializing_if = "Vec::is_empty")]
+    pub(in crate::backup) deleted: Vec<(u64, u8)>,
 }
 
 /// One key of a sample. No other key has the same `created` and `name_check`.

@@ -4,14 +4,14 @@
 //! and its version. So these numbers are the evidence.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 
 use crate::backup::formats::ancestry::{Continuity, Evidence};
 use crate::backup::formats::sample::{Sample, SampledKey};
 use crate::snapshot::rows::Row;
 
-/// A sample has this many recent keys, as many of the oldest keys, and as many from between.
+/// A sample has this many recent keys, and as many oldest keys, keys from between, and deleted keys.
 const GROUP: usize = 8;
 /// The smallest number of keys that are evidence although each has another value by now.
 const FEWEST_CHANGED: usize = 3;
@@ -21,6 +21,8 @@ const FEWEST_CHANGED: usize = 3;
 pub(super) struct Keyspace {
     keys: HashMap<u64, Key>,
     durable_keys: u64,
+    /// The last deleted keys, the newest first.
+    deleted: VecDeque<Key>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -47,7 +49,10 @@ impl Keyspace {
     pub(super) fn apply(&mut self, row: Row<'_>) {
         let name = BuildHasherDefault::<DefaultHasher>::new().hash_one(row.key());
         let replaced = if row.is_deletion {
-            self.keys.remove(&name)
+            self.keys.remove(&name).inspect(|key| {
+                self.deleted.truncate(GROUP - 1);
+                self.deleted.push_front(*key);
+            })
         } else {
             let numbers = row.numbers();
             self.durable_keys += u64::from(!numbers.has_lease);
@@ -90,12 +95,15 @@ impl Keyspace {
             modified_rank: self.keys.values().filter(|other| other.modified <= key.modified).count()
                 as u64,
         };
+        let is_unique =
+            |gone: &(u64, u8)| keys.binary_search_by_key(gone, |key| key.identity()).is_err();
         Sample {
             revision,
             keys: keys.len() as u64,
             durable_keys: self.durable_keys,
             digest: self.digest(),
             landmarks: chosen.into_iter().rev().map(sampled_key).collect(),
+            deleted: self.deleted.iter().map(Key::identity).filter(is_unique).collect(),
         }
     }
 
@@ -114,6 +122,7 @@ impl Keyspace {
         let modified = marks()
             .map(|(mark, fate)| (mark.modified, mark.modified_rank, *fate != Fate::Unchanged));
         if fates.contains(&Fate::Impossible)
+            || self.keys.values().any(|key| sample.deleted.contains(&key.identity()))
             || self.has_foreign_key(sample, created, |key| key.created)
             || self.has_foreign_key(sample, modified, |key| key.modified)
         {

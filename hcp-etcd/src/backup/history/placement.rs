@@ -191,7 +191,14 @@ impl Past {
                 it.revision <= source.revision && has_recovered(it.durable_keys, source.keys)
             })
             .min_by_key(|it| it.durable_keys.abs_diff(source.keys));
-        let mut deletion = surveyed.deletion_after(source, source.sample().or(similar))?;
+        let mut sample = source.sample().or(similar).cloned();
+        // The recorded changes may have had a mass deletion, which must not be reported again.
+        if let Some((sample, keys)) = sample.as_mut().zip(surveyed.restored_keys)
+            && self.is_fold_accepted
+        {
+            sample.durable_keys = keys;
+        }
+        let mut deletion = surveyed.deletion_after(source, sample.as_ref())?;
         if source.open_deletion() != Some(&deletion) {
             deletion.revision = deletion.revision.max(run.revision());
             deletion.time = self.previous.backup.time;

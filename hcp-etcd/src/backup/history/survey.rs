@@ -26,6 +26,7 @@ pub(in crate::backup) struct Survey {
     revision: u64,
     last_write: u64,
     last_raise: Option<u64>,
+    restored_keys: Option<u64>,
     keyspace: Keyspace,
     census: Census,
     /// The first revision of the census.
@@ -41,6 +42,8 @@ pub(in crate::backup) struct Surveyed {
     pub(in crate::backup) last_write: u64,
     /// The revision to which the last restore has raised the database. That row outlasts compactions.
     pub(super) last_raise: Option<u64>,
+    /// The number of keys without a lease right after that restore, unless etcd has compacted since.
+    pub(super) restored_keys: Option<u64>,
     /// `true` if that restore has marked the etcd as a copy. Only [`with_members`](Self::with_members) can tell.
     pub(in crate::backup) is_marked_as_copy: bool,
     pub(super) before_deletion: Option<KeyCount>,
@@ -96,6 +99,7 @@ impl Survey {
             revision: compacted.max(EMPTY),
             last_write: EMPTY,
             last_raise: None,
+            restored_keys: None,
             keyspace: Keyspace::default(),
             census: Census::default(),
             counted_from: since,
@@ -112,6 +116,8 @@ impl Survey {
         // A restore raises the revision with an empty row.
         if row.content.is_empty() {
             self.last_raise = Some(row.revision);
+            self.restored_keys =
+                (self.compacted <= row.revision).then(|| self.keyspace.durable_keys());
             return;
         }
         self.last_write = row.revision;
@@ -136,6 +142,7 @@ impl Survey {
             sample: self.keyspace.sample(self.revision),
             last_write: self.last_write,
             last_raise: self.last_raise,
+            restored_keys: self.restored_keys,
             is_marked_as_copy: false,
             before_deletion: self.census.before_deletion,
             series: self.census.series,

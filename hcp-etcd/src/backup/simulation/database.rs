@@ -6,7 +6,6 @@ use std::rc::Rc;
 use hcp_testkit::days::{BIRTH_KEY, Change, Contents, Host, Key, LEASED_KEYS};
 
 use crate::backup::history::survey::{Reference, Survey, Surveyed};
-use crate::snapshot::copy_mark::is_revision_of_copy;
 use crate::snapshot::rows::{self, Row};
 
 /// The data of a member, or a snapshot.
@@ -17,6 +16,8 @@ pub(super) struct Database {
     pub(super) compacted: u64,
     /// The revision of the empty row that the last restore has left.
     raised: Option<u64>,
+    /// Stands for the ids that a restore gives to the members of a copy.
+    pub(super) is_marked_as_copy: bool,
     pub(super) members: Vec<Host>,
     pub(super) users: BTreeSet<usize>,
     rows: Vec<Rc<Write>>,
@@ -44,7 +45,8 @@ impl Database {
     /// Returns the data of a new cluster with these keys.
     pub(super) fn restored(mut self, hosts: &[Host], cluster_id: u64, revision: u64) -> Self {
         self.compact(revision);
-        Self { cluster_id, revision, raised: Some(revision), members: hosts.to_vec(), ..self }
+        let (raised, members) = (Some(revision), hosts.to_vec());
+        Self { cluster_id, revision, raised, members, is_marked_as_copy: false, ..self }
     }
 
     pub(super) fn change(&mut self, change: &Change) {
@@ -137,7 +139,7 @@ impl Database {
             survey.add(raise(revision));
         }
         let mut surveyed = survey.finish();
-        surveyed.is_marked_as_copy = self.raised.is_some_and(is_revision_of_copy);
+        surveyed.is_marked_as_copy = self.is_marked_as_copy;
         surveyed
     }
 }

@@ -64,7 +64,9 @@ impl Protector {
             let same = store
                 .newest_taken()
                 .filter(|it| it.database == *etcd && Some(it.backup.time) > recorded);
-            self.session = same.map(|base| Session::at_base(&base.backup));
+            // A recorder proves its position before it stores anything.
+            self.session =
+                same.map(|base| Session { proved: now, ..Session::at_base(&base.backup) });
         }
         if is_scheduled || needs_backup || self.session.is_none() {
             let backup = store.take(etcd, now + SignedDuration::from_millis(10));

@@ -312,7 +312,8 @@ fn request_of(flags: &Restore) -> RestoreRequest {
 
 fn restored_disk(database: Database, run: &Run, is_copy: bool) -> Disk {
     let revision = run.first_revision(database.revision, is_copy);
-    let database = database.restored(&hosts_of(run), revision, revision);
+    let mut database = database.restored(&hosts_of(run), revision, revision);
+    database.is_marked_as_copy = is_copy;
     Disk { database: Some(database), restored: Some(run.began), has_served: false }
 }
 

@@ -69,6 +69,20 @@ proptest! {
     }
 }
 
+#[test]
+fn a_deleted_key_that_is_back_is_a_loss_also_after_other_deletions_and_a_compaction() {
+    let mut history: Vec<_> = (0..200).map(|key| Transaction::from([(key, Some(false))])).collect();
+    let delete = |key| Transaction::from([(key, None)]);
+    let before = revisions(&[&history[..], &[delete(100)]].concat());
+    let frozen = include_str!("../../../../tests/data/released/sample-deleted.json");
+    let sample: Sample = serde_json::from_str(frozen).unwrap();
+    assert_eq!(sample, survey(&before, 0, Vec::new()).sample);
+
+    history.extend([delete(101), delete(102), Transaction::from([(200, Some(false))])]);
+    let later = survey(&revisions(&history), 204, vec![Reference::of_sample(sample)]);
+    assert_eq!(later.continues(0), Continuity::No);
+}
+
 #[cfg(feature = "kube")]
 #[test]
 fn the_number_of_keys_does_not_decide_whether_data_are_lost() {
@@ -101,7 +115,8 @@ async fn the_frozen_samples_and_marks_keep_their_meaning() {
         let surveyed =
             store.survey(File::open(&path).unwrap(), path, vec![Reference::of(old)]).await.unwrap();
         assert_eq!((surveyed.continues(0), new.continuity()), (expected, Some(expected)));
-        assert_eq!(Some(&surveyed.sample), new.sample());
+        // That version has sampled no deleted keys.
+        assert_eq!(Some(&Sample { deleted: Vec::new(), ..surveyed.sample }), new.sample());
     }
     let deletion = deleted.open_deletion().unwrap();
     assert_eq!((&*deletion.last_good, deletion.revision, deletion.keys), (compacted.id(), 14, 12));
