@@ -1,7 +1,7 @@
 //! `cargo xtask bench continuous`: records and folds on one core, beside the etcd that has the same work.
 //!
-//! Arguments choose parts: `promises`, `recorder`, `fold`, `requests`, `stalls`. The first part uses all cores, and
-//! needs the path of `hcpctl` as the last argument. With `small`, it only shows that it works.
+//! Arguments choose parts: `promises`, `deletion`, `recorder`, `fold`, `requests`, `stalls`. The first two use all
+//! cores, and need the path of `hcpctl` as the last argument. With `small`, they only show that they work.
 #![expect(clippy::print_stdout, reason = "a benchmark prints its table")]
 
 mod promises;
@@ -26,8 +26,7 @@ use self::recorders::{CLUSTER, IDLE, RECORD, Recording};
 
 type Failure = Box<dyn Error + Send + Sync>;
 
-const USAGE: &str =
-    "usage: continuous [promises [small]] [recorder] [fold] [requests] [stalls] [PATH/hcpctl]";
+const USAGE: &str = "usage: continuous [promises] [deletion] [small] [recorder] [fold] [requests] [stalls] [PATH/hcpctl]";
 /// This key protects nothing.
 const IDENTITY: &str =
     concat!(env!("CARGO_MANIFEST_DIR"), "/../hcp-etcd/tests/data/released/store-2/test-key.txt");
@@ -53,10 +52,13 @@ fn main() -> Result<(), Failure> {
     let is_named = |word: &str| parts.iter().any(|part| part == word);
     let is_chosen = |part: &str| parts.is_empty() || is_named(part);
     let mut report = Report::new("continuous");
+    let size = if is_named("small") { Size::SMALL } else { Size::FULL };
+    let program = || hcpctl.as_deref().map(Path::new).ok_or(USAGE);
     if is_chosen("promises") {
-        let hcpctl = hcpctl.ok_or(USAGE)?;
-        let size = if is_named("small") { Size::SMALL } else { Size::FULL };
-        report.rows.extend(runtime()?.block_on(promises::measure(hcpctl.as_ref(), size))?);
+        report.rows.extend(runtime()?.block_on(promises::measure(program()?, size))?);
+    }
+    if is_chosen("deletion") {
+        report.rows.extend(runtime()?.block_on(promises::measure_deletion(program()?, size))?);
     }
     pin()?;
     report.rows.extend(runtime()?.block_on(on_one_core(is_chosen))?);

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use etcd_client::{DeleteOptions, Txn, TxnOp};
 use futures_util::future::try_join_all;
+use hcp_benches::disaster::medians;
 use hcp_benches::{Row, processor_seconds};
 use hcp_testkit::{EtcdCluster, Harm, KubeFault, Ports, S3Server};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -27,7 +28,7 @@ const RECOVERY_POINT: &str = "hcp_etcd_backup_recovery_point_timestamp_seconds{"
 
 #[derive(Clone, Copy)]
 pub(crate) struct Size {
-    kills: u32,
+    rounds: u32,
     /// The time for which readiness is watched after a volume is back.
     watch: Duration,
     keys: u32,
@@ -48,27 +49,39 @@ struct Protector<'a> {
 }
 
 impl Size {
-    pub(crate) const FULL: Self = Self { kills: 3, watch: Duration::from_secs(70), keys: 200_000 };
+    pub(crate) const FULL: Self = Self { rounds: 3, watch: Duration::from_secs(70), keys: 200_000 };
     /// Only shows that the benchmark works.
-    pub(crate) const SMALL: Self = Self { kills: 1, watch: Duration::from_secs(15), keys: 10_000 };
+    pub(crate) const SMALL: Self = Self { rounds: 1, watch: Duration::from_secs(15), keys: 10_000 };
 }
 
-pub(crate) async fn measure(hcpctl: &Path, size: Size) -> Result<[Row; 5], Failure> {
+pub(crate) async fn measure(hcpctl: &Path, size: Size) -> Result<[Row; 3], Failure> {
     let mut lost = 0.0_f64;
-    for _ in 0..size.kills {
+    for _ in 0..size.rounds {
         lost = lost.max(Box::pin(lost_at_a_kill(hcpctl)).await?);
     }
     let unmounted = Box::pin(ready_after_an_unmount(hcpctl, size.watch)).await?;
     let stalled = Box::pin(ready_while_writes_stall(hcpctl)).await?;
-    let (recorded, ours) = Box::pin(recorded_deletion(hcpctl, size.keys)).await?;
-    let theirs = Box::pin(watched_deletion(size.keys)).await?;
     let period = PERIOD.as_secs_f64();
-    let deletion = format!("until a deletion of {} keys is recorded", size.keys);
     Ok([
         Row::within("lost writes if all members are killed", "s", lost, 0.2),
         Row::within("ready after an unrestorable write, unmount", "s", unmounted, period + 5.0),
         Row::within("ready after an unrestorable write, stall", "s", stalled, period + 5.0),
-        Row::within(&deletion, "s", recorded, 2.0 * period),
+    ])
+}
+
+/// etcd's own work for a deletion varies by more than a reader adds, so each row is a median.
+pub(crate) async fn measure_deletion(hcpctl: &Path, size: Size) -> Result<[Row; 2], Failure> {
+    let mut rounds = Vec::new();
+    for _ in 0..size.rounds {
+        let (recorded, ours) = Box::pin(recorded_deletion(hcpctl, size.keys)).await?;
+        let theirs = Box::pin(watched_deletion(size.keys)).await?;
+        println!("etcd's processor time: {ours:.2} s; with etcdctl watch: {theirs:.2} s");
+        rounds.push([recorded, ours, theirs]);
+    }
+    let [recorded, ours, theirs] = medians(&mut rounds);
+    let deletion = format!("until a deletion of {} keys is recorded", size.keys);
+    Ok([
+        Row::within(&deletion, "s", recorded, 2.0 * PERIOD.as_secs_f64()),
         Row::at_most("etcd's processor time for that", "s", ours, "etcdctl watch", theirs, 2.0),
     ])
 }
@@ -202,8 +215,8 @@ impl Etcd {
 
     /// Deletes the range after `moment`, and waits until `has_arrived` at the reader.
     ///
-    /// Returns the seconds for that, and the members' processor time beyond their earlier rate. That
-    /// time covers at least four periods, so it includes the backup that follows a mass deletion.
+    /// Returns the seconds for that, and the members' processor time beyond their earlier rate, in
+    /// at least four periods.
     async fn delete(
         &self,
         moment: impl Future<Output = Result<(), Failure>>,
