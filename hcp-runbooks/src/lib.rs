@@ -87,8 +87,6 @@ use self::internal::{quantity, run_id, table};
 #[doc = include_str!("../README.md")]
 struct Readme;
 
-#[cfg(test)]
-mod log_targets;
 #[cfg(all(test, feature = "runbooks"))]
 #[path = "../tests/recorded/mod.rs"]
 mod recorded;

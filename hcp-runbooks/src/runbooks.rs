@@ -61,7 +61,6 @@ mod tasks;
 mod tests;
 
 pub use crate::run_id::is_runbook;
-pub use adapter::bundle::Bundle;
 pub use data::delivery::Delivery;
 pub use data::error::{RunbookError, Stopped};
 pub use data::options::{MoveChoices, RecoverChoices, RestoreChoices, RunOptions};
@@ -79,9 +78,7 @@ pub use requests::runs::{Runs, Turn};
 pub use requests::standby::{ClusterReadiness, Readiness, ReadinessState, Standby};
 pub use requests::status::{RunPhase, RunStatus, StatusReason};
 pub use tasks::clean_up::CleanUp;
-pub use tasks::move_cluster::{MoveCluster, MovePlan};
-pub use tasks::recover::{RecoverCluster, SourceIsOff};
-pub use tasks::restore::RestoreInPlace;
+pub use tasks::recover::SourceIsOff;
 pub use tasks::safe_remedy::RemedyPlan;
 pub use tasks::salvage::Salvage;
 pub use tasks::whole_backup::{back_up_cluster, backup_gaps, cluster_objects};

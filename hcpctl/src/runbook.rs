@@ -13,8 +13,8 @@ use anyhow::{Context as _, Result};
 use hcp::etcd::backup::Moment;
 use hcp::events::Reason;
 use hcp::runbooks::{
-    Bundle, Delivery, MoveChoices, Plan, Planned, Progress, Request, RestoreChoices, RunOptions,
-    RunResult, RunbookError,
+    Delivery, MoveChoices, Plan, Planned, Progress, Request, RestoreChoices, RunOptions, RunResult,
+    RunbookError,
 };
 use serde_json::json;
 use tokio::sync::Notify;
@@ -70,12 +70,6 @@ pub(crate) struct Move {
     /// Do not restart the OVN pods of the hosted cluster
     #[arg(long)]
     skip_network_restart: bool,
-    /// Deprecated: with --recipients-file, a move takes whole backups. Save the objects and keys here, with the program age
-    #[arg(long, value_name = "DIRECTORY", requires = "bundle_recipient")]
-    bundle: Option<PathBuf>,
-    /// The public age key for --bundle
-    #[arg(long, value_name = "KEY", requires = "bundle")]
-    bundle_recipient: Option<String>,
     /// Undo the move without copying the destination's data back; all writes on the destination are lost
     #[arg(long, requires = "undo")]
     give_up_destination: bool,
@@ -210,19 +204,9 @@ impl Move {
         if let Some(hub) = &sides.hub {
             request = request.hub(&hub.client);
         }
-        let planned = self.shared.plan(self.with_bundle(request)?, &self.arrival).await?;
+        let planned = self.shared.plan(request, &self.arrival).await?;
         let events = Events::of_cluster(source, &cluster).or_on(destination);
         Ok(Prepared { planned, runbook: Runbook::Move, cluster, events, place: sides.place() })
-    }
-
-    #[expect(deprecated, reason = "--bundle is a released flag")]
-    fn with_bundle(&self, request: Request<MoveChoices>) -> Result<Request<MoveChoices>> {
-        Ok(match (&self.bundle, &self.bundle_recipient) {
-            (Some(directory), Some(recipient)) => {
-                request.bundle(Bundle::new(directory, recipient)?)
-            }
-            _ => request,
-        })
     }
 }
 

@@ -1,8 +1,8 @@
 //! Checks all OAuth configurations in files.
 
 use super::check::validate;
-use super::compat::valid_idp_configuration;
 use super::document::{OAuthDocumentError, read};
+use super::idp_condition::valid_idp_configuration;
 use super::namespaces::{Namespaces, is_reference};
 use super::outcome::{Login, OAuthCheck, OAuthChecks};
 use super::policy::Policy;

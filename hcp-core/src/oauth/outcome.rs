@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::Serialize;
 
-use super::compat::IdpCondition;
+use super::idp_condition::IdpCondition;
 use super::rule::OAuthRule;
 use crate::input::{InputError, Place};
 use crate::{Printable, Report};

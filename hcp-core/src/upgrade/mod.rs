@@ -23,7 +23,6 @@
 //! After each step, [`rollout`] tells how far it is and whether it is truly finished.
 
 mod check;
-pub mod compat;
 mod fleet;
 mod graph;
 mod judge;

@@ -2,6 +2,8 @@
 #![cfg(all(feature = "api", feature = "yaml"))]
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod hypershift;
+
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
@@ -9,10 +11,6 @@ use hcp_core::api::HostedCluster;
 use hcp_core::api::read::{ApiObject, from_yaml};
 use hcp_core::conditions::{Condition, ConditionStatus};
 use hcp_core::platform::{NetworkType, PlatformType};
-use hcp_core::upgrade::compat::{
-    ReleaseArguments, UpgradingArguments, is_upgrading, is_valid_release_version,
-    is_valid_release_version_4_15,
-};
 use hcp_core::upgrade::{Fleet, Release, UpgradePolicy};
 use hcp_core::version::{Minor, ReleaseVersion, SkewPolicy};
 use hcp_core::{Operator, Rule as _, Severity};
@@ -20,6 +18,11 @@ use proptest::prelude::*;
 use semver::Version;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
+
+use self::hypershift::{
+    ReleaseArguments, UpgradingArguments, is_upgrading, is_valid_release_version,
+    is_valid_release_version_4_15,
+};
 
 /// The healthy cluster of the sample.
 static HEALTHY: LazyLock<Box<HostedCluster>> = LazyLock::new(|| {
@@ -139,12 +142,7 @@ fn node_pools_get_the_answers_of_hypershift() {
     assert!(cases.len() > 30);
     for case in cases {
         let policy = POLICIES.into_iter().find(|policy| format!("{policy:?}") == case.policy);
-        #[expect(deprecated, reason = "the released function keeps the answers of the operator")]
-        let answer = hcp_core::upgrade::compat::validate_version_skew(
-            policy.unwrap(),
-            &case.cluster,
-            &case.pool,
-        );
+        let answer = hypershift::validate_version_skew(policy.unwrap(), &case.cluster, &case.pool);
         assert_eq!(answer.err(), case.upstream, "{case:?}");
     }
 }
@@ -244,8 +242,7 @@ proptest! {
     #[test]
     fn node_pools_agree_with_hypershift(cluster in version(), pool in version(), policy in 1_usize..3) {
         let policy = POLICIES[policy];
-        #[expect(deprecated, reason = "the released function keeps the answers of the operator")]
-        let answer = hcp_core::upgrade::compat::validate_version_skew(policy, cluster.as_semver(), pool.as_semver());
+        let answer = hypershift::validate_version_skew(policy, cluster.as_semver(), pool.as_semver());
         // The operators 4.19 and 4.20 do not know 5.x.
         prop_assume!(policy != SkewPolicy::OddEven || cluster.as_semver().major == pool.as_semver().major);
         prop_assume!(policy != SkewPolicy::OddEven || cluster.as_semver().major == 4);

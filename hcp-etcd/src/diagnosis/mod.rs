@@ -513,11 +513,6 @@ impl ClusterState {
     pub const ALL_NAMES: &[&str] =
         &["healthy", "degraded", "at-risk", "quorum-lost", "history-lost", "split", "unknown"];
 
-    /// The names of the states of version 0.1.0.
-    #[deprecated(note = "lacks `unknown`; use `ALL_NAMES`")]
-    pub const NAMES: [&str; 6] =
-        ["healthy", "degraded", "at-risk", "quorum-lost", "history-lost", "split"];
-
     /// Returns the state's name, as in JSON and in metrics labels.
     #[must_use]
     pub const fn name(self) -> &'static str {

@@ -1,6 +1,5 @@
 //! A server for the proxy.
 
-use std::future::Future;
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
@@ -185,21 +184,5 @@ impl ProxyService {
             }
         }
         errors
-    }
-
-    /// Returns a future that reloads changed TLS certificates once in each `period`, until
-    /// `shutdown` is cancelled. See [`Self::reload_certificates`].
-    pub fn keep_certificates(
-        &self,
-        period: Duration,
-        server: Option<ServerTls>,
-        shutdown: CancellationToken,
-    ) -> impl Future<Output = ()> + Send + use<> {
-        let service = self.clone();
-        async move {
-            while shutdown.run_until_cancelled(sleep(period)).await.is_some() {
-                service.reload_certificates(server.as_ref());
-            }
-        }
     }
 }

@@ -29,6 +29,6 @@ mod table;
 mod text;
 
 pub use component::Component;
-pub use set::{METRICS_SET, MetricsSet, SetChoice, UnknownSet};
+pub use set::{METRICS_SET, MetricsSet, UnknownSet};
 pub use sre::{ConfigHash, SreConfig, SreConfigError, SreError, SreSource};
 pub use table::{Edition, MetricSets, SreNotLoaded};

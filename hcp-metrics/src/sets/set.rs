@@ -86,64 +86,6 @@ fn equal_fold(name: &str, value: &str) -> bool {
     name.chars().map(fold).eq(value.chars().map(fold))
 }
 
-/// The settings that choose the metric sets of a hosted cluster.
-///
-/// Source: HyperShift, `hostedcluster_types.go`, `MonitoringSpec`.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-#[non_exhaustive]
-pub struct SetChoice {
-    /// The default set of the operator, from [`METRICS_SET`].
-    pub operator: MetricsSet,
-    /// `spec.monitoring.metricsSet` of the `HostedCluster`.
-    pub cluster: Option<MetricsSet>,
-    /// `spec.monitoring.metricsForwarding.metricsSet` of the `HostedCluster`.
-    pub forwarding: Option<MetricsSet>,
-}
-
-impl SetChoice {
-    /// Returns the settings of a cluster that uses the operator's default.
-    #[must_use]
-    pub const fn new(operator: MetricsSet) -> Self {
-        Self { operator, cluster: None, forwarding: None }
-    }
-
-    /// Sets [`Self::cluster`].
-    #[must_use]
-    pub const fn with_cluster(mut self, set: MetricsSet) -> Self {
-        self.cluster = Some(set);
-        self
-    }
-
-    /// Sets [`Self::forwarding`].
-    #[must_use]
-    pub const fn with_forwarding(mut self, set: MetricsSet) -> Self {
-        self.forwarding = Some(set);
-        self
-    }
-
-    /// Returns the set for the monitors of the control plane.
-    #[must_use]
-    pub fn effective(self) -> MetricsSet {
-        self.cluster.unwrap_or(self.operator)
-    }
-
-    /// Returns the set that is forwarded into the hosted cluster. The operator's default has no effect on it.
-    ///
-    /// Source: HyperShift, `metrics_proxy/deployment.go`.
-    #[must_use]
-    pub fn forwarded(self) -> MetricsSet {
-        self.forwarding.or(self.cluster).unwrap_or(MetricsSet::All)
-    }
-
-    /// Returns `true` if the namespace of the control plane needs a copy of the ConfigMap `sre-metric-set`.
-    ///
-    /// HyperShift forgets the copy if only the forwarding uses [`MetricsSet::Sre`].
-    #[must_use]
-    pub fn needs_sre(self) -> bool {
-        self.effective() == MetricsSet::Sre || self.forwarded() == MetricsSet::Sre
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -175,29 +117,6 @@ mod tests {
         assert_eq!(MetricsSet::from_crd("SRE"), Ok(MetricsSet::Sre));
         for text in ["", "sre", "Sre", "telemetry"] {
             assert_eq!(MetricsSet::from_crd(text), Err(UnknownSet(text.to_owned())));
-        }
-    }
-
-    /// The cases of HyperShift's `TestReconcileSREMetricsConfig_EffectiveMetricsSet`, with forwarding added.
-    #[test]
-    fn the_cluster_comes_before_the_operator() {
-        use MetricsSet::{All, Sre, Telemetry};
-        for (choice, effective, forwarded, needs_sre) in [
-            (SetChoice::new(Telemetry), Telemetry, All, false),
-            (SetChoice::new(Sre), Sre, All, true),
-            (SetChoice::new(Telemetry).with_cluster(Sre), Sre, Sre, true),
-            (SetChoice::new(Sre).with_cluster(All), All, All, false),
-            (SetChoice::new(All).with_forwarding(Sre), All, Sre, true),
-            (
-                SetChoice::new(All).with_cluster(Sre).with_forwarding(Telemetry),
-                Sre,
-                Telemetry,
-                true,
-            ),
-        ] {
-            assert_eq!(choice.effective(), effective, "{choice:?}");
-            assert_eq!(choice.forwarded(), forwarded, "{choice:?}");
-            assert_eq!(choice.needs_sre(), needs_sre, "{choice:?}");
         }
     }
 }

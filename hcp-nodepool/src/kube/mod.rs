@@ -60,7 +60,7 @@ pub use cluster_api::ClusterApi;
 pub use controller::Controller;
 pub use error::ControllerError;
 pub use machines::{Machine, MachineProvider, Machines};
-pub use node_drain::{DrainOutcome, DrainPhase, DrainReason, DrainStatus, NodeDrain, Precaution};
+pub use node_drain::{DrainOutcome, DrainPhase, DrainReason, NodeDrain, Precaution};
 pub use node_gate::{Gate, GateError};
 pub use node_rollout::{NodeRollout, NodeStep};
 pub use observe::{diagnose, observe};

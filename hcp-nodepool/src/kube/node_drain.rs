@@ -19,7 +19,7 @@ use tokio::time::timeout;
 
 pub use self::outcome::{DrainOutcome, DrainPhase, DrainReason};
 pub(super) use self::rules::stand_in;
-pub use self::status::DrainStatus;
+use self::status::DrainStatus;
 use super::controller::LONGEST;
 use super::evictions::Evictions;
 use super::pod_choice::PodChoice;
@@ -158,18 +158,6 @@ impl NodeDrain {
         self
     }
 
-    /// Does the same as [`Self::with_force_after`]. This overrides `PodDisruptionBudget`s.
-    #[doc(hidden)]
-    #[must_use]
-    #[deprecated(
-        since = "0.1.4",
-        note = "the drain ends with pods left; use `with_force_after` for that, or `with_deadline` to fail"
-    )]
-    pub const fn with_timeout(mut self, timeout: SignedDuration) -> Self {
-        self.timeout = Some(timeout);
-        self
-    }
-
     /// Overrides the termination grace period of each evicted pod, in whole seconds. The minimum is
     /// one second, because 0 would remove a pod that still runs. Default: the pod's own grace
     /// period.
@@ -213,28 +201,10 @@ impl NodeDrain {
         self
     }
 
-    /// Does the same as [`Self::with_give_back_after`].
-    #[must_use]
-    #[doc(hidden)]
-    #[deprecated(since = "0.1.5", note = "use `with_give_back_after`, which takes a `Duration`")]
-    pub const fn with_patience(mut self, time: SignedDuration) -> Self {
-        self.patience = time;
-        self
-    }
-
     /// Waits at most this long for the volumes of a drained node to detach. Default: two minutes.
     #[must_use]
     pub fn with_detach_timeout(mut self, timeout: Duration) -> Self {
         self.volume_timeout = signed(timeout);
-        self
-    }
-
-    /// Does the same as [`Self::with_detach_timeout`].
-    #[must_use]
-    #[doc(hidden)]
-    #[deprecated(since = "0.1.5", note = "use `with_detach_timeout`, which takes a `Duration`")]
-    pub const fn with_volume_timeout(mut self, timeout: SignedDuration) -> Self {
-        self.volume_timeout = timeout;
         self
     }
 
@@ -270,9 +240,9 @@ impl NodeDrain {
     pub async fn finish(
         &self,
         node: &str,
-        mut report: impl FnMut(&DrainOutcome),
+        report: impl FnMut(&DrainOutcome),
     ) -> Result<DrainOutcome, ControllerError> {
-        Ok(self.take_turns(node, |turn| report(&turn.outcome)).await?.outcome)
+        self.take_turns(node, report).await
     }
 
     /// Runs one step of the drain, without waiting for the drain to finish: cordons, evicts or
@@ -283,7 +253,7 @@ impl NodeDrain {
     ///
     /// A request has failed. The next call continues the drain.
     pub async fn turn(&self, node: &str, now: Timestamp) -> Result<DrainOutcome, ControllerError> {
-        Ok(self.bounded_turn(node, now).await?.outcome)
+        self.bounded_turn(node, now).await
     }
 
     /// Returns what a drain would do with each pod, and changes nothing. Your own checks
@@ -299,47 +269,6 @@ impl NodeDrain {
         now: Timestamp,
     ) -> Result<DrainOutcome, ControllerError> {
         within_limit(self.plan_turn(node, now)).await
-    }
-
-    /// Does the same as [`Self::finish`], but drops the outcome. An [incomplete](DrainPhase::Incomplete) drain is `Ok`.
-    ///
-    /// # Errors
-    ///
-    /// The drain is refused, or a step fails. Temporary failures are retried for five minutes.
-    #[doc(hidden)]
-    #[deprecated(
-        since = "0.1.4",
-        note = "`Ok` hides the pods and volumes that are left; use `finish`"
-    )]
-    pub async fn run(
-        &self,
-        node: &str,
-        mut report: impl FnMut(&DrainStatus),
-    ) -> Result<(), ControllerError> {
-        let last = self.take_turns(node, |turn| match &turn.status {
-            None | Some(DrainStatus::Refused(_)) => {}
-            Some(status) => report(status),
-        });
-        match last.await?.into_status()? {
-            refusal @ DrainStatus::Refused(_) => Err(ControllerError::Refused(refusal.to_string())),
-            _ => Ok(()),
-        }
-    }
-
-    /// Does the same as [`Self::turn`], and returns the rule for which the drain waits. Call this
-    /// every few seconds.
-    ///
-    /// # Errors
-    ///
-    /// The node does not exist, the deadline has passed, or a request has failed.
-    #[doc(hidden)]
-    #[deprecated(since = "0.1.5", note = "use `turn`, whose outcome also says when to call again")]
-    pub fn step<'a>(
-        &'a self,
-        node: &'a str,
-        now: Timestamp,
-    ) -> BoxFuture<'a, Result<DrainStatus, ControllerError>> {
-        Box::pin(async move { self.bounded_turn(node, now).await?.into_status() })
     }
 
     /// Uncordons the node, and removes all traces of the drain. A cordon that somebody else has set

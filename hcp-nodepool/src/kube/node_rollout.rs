@@ -196,30 +196,12 @@ impl NodeRollout {
         self
     }
 
-    /// Does the same as [`Self::with_force_after`].
-    #[must_use]
-    #[doc(hidden)]
-    #[deprecated(since = "0.1.5", note = "use `with_force_after`, as for a `NodeDrain`")]
-    pub const fn with_drain_timeout(mut self, timeout: SignedDuration) -> Self {
-        self.drain.timeout = Some(timeout);
-        self
-    }
-
     /// Sets how long a drain may make no progress, or wait for one of your checks (a [`Gate`]).
     /// After this time, the rollout uncordons the node, and drains other nodes first. Default: ten
     /// minutes. See [`NodeDrain::with_give_back_after`].
     #[must_use]
     pub fn with_give_back_after(mut self, time: Duration) -> Self {
         self.drain = self.drain.with_give_back_after(time);
-        self
-    }
-
-    /// Does the same as [`Self::with_give_back_after`].
-    #[must_use]
-    #[doc(hidden)]
-    #[deprecated(since = "0.1.5", note = "use `with_give_back_after`, which takes a `Duration`")]
-    pub const fn with_patience(mut self, time: SignedDuration) -> Self {
-        self.drain.patience = time;
         self
     }
 
@@ -272,15 +254,6 @@ impl NodeRollout {
         self
     }
 
-    /// Does the same as [`Self::with_detach_timeout`].
-    #[must_use]
-    #[doc(hidden)]
-    #[deprecated(since = "0.1.5", note = "use `with_detach_timeout`, which takes a `Duration`")]
-    pub const fn with_volume_timeout(mut self, timeout: SignedDuration) -> Self {
-        self.drain.volume_timeout = timeout;
-        self
-    }
-
     /// Sets the timeout after which a drained node that shows no sign of its update is handed to
     /// your code for the update again. Default: ten minutes.
     ///
@@ -292,18 +265,6 @@ impl NodeRollout {
     #[must_use]
     pub fn with_lost_update_timeout(mut self, timeout: Duration) -> Self {
         self.replica.repeat_after = signed(timeout);
-        self
-    }
-
-    /// Does the same as [`Self::with_lost_update_timeout`].
-    #[must_use]
-    #[doc(hidden)]
-    #[deprecated(
-        since = "0.1.5",
-        note = "use `with_lost_update_timeout`, which takes a `Duration`"
-    )]
-    pub const fn with_repeat_after(mut self, time: SignedDuration) -> Self {
-        self.replica.repeat_after = time;
         self
     }
 

@@ -22,8 +22,6 @@ use super::API_SERVER;
 use crate::causes::causes;
 use crate::kubeconfig::{Error, client_of};
 
-const LOG_TARGET: &str = "hcp::hosted_api::port_forward";
-
 const USUAL_PORT: u16 = 6443;
 
 /// The port of one pod.
@@ -78,12 +76,12 @@ impl Endpoint {
             tokio::select! {
                 accepted = listener.accept() => match accepted {
                     Ok((near, _)) => connections.push(self.carry(near)),
-                    Err(error) => return tracing::warn!(target: LOG_TARGET, %error, "the port-forward has ended"),
+                    Err(error) => return tracing::warn!(%error, "the port-forward has ended"),
                 },
                 Some(carried) = connections.next() => {
                     // The client notices a broken connection itself, and opens another one.
                     if let Err(error) = carried {
-                        tracing::debug!(target: LOG_TARGET, error = causes(&*error), "a port-forward has failed");
+                        tracing::debug!(error = causes(&*error), "a port-forward has failed");
                     }
                 }
             }

@@ -5,7 +5,6 @@ mod addresses;
 mod admission;
 pub(crate) mod apply;
 mod archive;
-pub(crate) mod bundle;
 pub(crate) mod capture;
 mod certificates;
 pub(crate) mod connection;

@@ -3,7 +3,6 @@
 
 pub(super) mod backup_selector;
 pub(super) mod clean_up;
-mod compat;
 pub(super) mod move_cluster;
 pub(super) mod recover;
 pub(super) mod restore;

@@ -14,8 +14,6 @@ use tower::BoxError;
 
 use super::error::UpgradeError;
 
-const LOG_TARGET: &str = "hcp::upgrade::graphs";
-
 const TIME_LIMIT: Duration = Duration::from_secs(60);
 /// The highest size of an answer, in bytes. Real ones have a few megabytes at most.
 const SIZE_LIMIT: usize = 64 << 20;
@@ -147,10 +145,12 @@ fn common_service<'a>(clusters: &[Cluster<'a>]) -> &'a str {
     let named = readable.map(|cluster| cluster.spec.update_service.as_deref());
     let mut services: BTreeSet<_> = named.map(|url| url.filter(|url| !url.is_empty())).collect();
     if services.len() > 1 {
-        tracing::warn!(target: LOG_TARGET, "the clusters differ in spec.updateService, so the \
+        tracing::warn!(
+            "the clusters differ in spec.updateService, so the \
             upgrade continues with the update graph of Red Hat's public update service for all \
             of them; to use your own service, start the upgrade again with its URL in the option \
-            `graph`, or set the same spec.updateService on all");
+            `graph`, or set the same spec.updateService on all"
+        );
         services.clear();
     }
     services.pop_first().flatten().unwrap_or(GraphSource::RED_HAT)

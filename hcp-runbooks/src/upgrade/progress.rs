@@ -12,8 +12,6 @@ use serde::Serialize;
 use super::gitops::GitPatch;
 use super::plan::{Standing, UpgradePlan};
 
-const LOG_TARGET: &str = "hcp::upgrade::progress";
-
 /// An event of a run. `cluster` is `NAMESPACE/NAME`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(tag = "event", rename_all = "kebab-case")]
@@ -84,7 +82,7 @@ impl<'a> Reporter<'a> {
 
 impl Progress {
     pub(super) fn log(&self) {
-        tracing::info!(target: LOG_TARGET, progress = %self, "upgrade");
+        tracing::info!(progress = %self, "upgrade");
     }
 }
 

@@ -10,7 +10,6 @@ mod age_keys;
 mod commands;
 #[path = "../ctl/mod.rs"]
 mod ctl;
-mod deprecated;
 mod errors;
 #[path = "../frozen/mod.rs"]
 mod frozen;

@@ -9,13 +9,9 @@ use std::sync::atomic::Ordering;
 use hcp::etcd::backup::BackupStore;
 use hcp::etcd::kube::LeaseLogbook;
 use hcp::etcd::recovery::{LogbookStore as _, hands_off};
-use hcp::runbooks::{
-    Bundle, Delivery, MoveChoices, Planned, Request, RunOptions, RunResult, Stopped,
-};
+use hcp::runbooks::{Delivery, MoveChoices, Planned, Request, RunOptions, RunResult, Stopped};
 use hcp_testkit::played::{Specs, paused_until};
-use hcp_testkit::{
-    Harm, HostedEtcd, KubeFault, eventually, faulty_client, find_asset, killed_after_write,
-};
+use hcp_testkit::{Harm, HostedEtcd, KubeFault, eventually, faulty_client, killed_after_write};
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::{Namespace, Pod, Secret};
@@ -684,16 +680,9 @@ impl World {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[expect(deprecated, reason = "bundles are released")]
 async fn a_cluster_moves_while_a_client_writes_though_the_process_is_killed() {
     let world = World::new().await;
     let (source, destination) = (world.source.env.client(), world.destination.env.client());
-    let directory = tempfile::tempdir().unwrap();
-    let key = directory.path().join("key").display().to_string();
-    output_of("age-keygen", &["-o", &key]);
-    Bundle::new("", &std::fs::read_to_string(&key).unwrap()).unwrap_err();
-    let bundle = Bundle::new(directory.path(), &output_of("age-keygen", &["-y", &key])).unwrap();
-    let bundle = bundle.with_program(find_asset("age", |_| Ok(())).unwrap());
     let ctl = world.ctl();
     let mut killed = 0;
     let test = async {
@@ -702,7 +691,6 @@ async fn a_cluster_moves_while_a_client_writes_though_the_process_is_killed() {
         undecided.variables.push(("HCP_UNENCRYPTED", "0".to_owned()));
         let refused = undecided.ends(&format!("{MOVE} --dry-run"), 1).await.err;
         assert!(refused.contains("add --unencrypted"), "{refused}");
-        crate::deprecated::a_move_is_begun_and_undone(&world).await;
         // Neither the pods of the destination nor its kubelet can be reached. The API must stay up.
         drop(world.new.hide_pods().await.unwrap());
         let refused = ctl.ends(&format!("{MOVE} --yes"), 1).await.err;
@@ -721,7 +709,7 @@ async fn a_cluster_moves_while_a_client_writes_though_the_process_is_killed() {
             // Every attempt gets at least one write further, on one of the two sides. A move has many more writes than these.
             let writes = 3 + killed % 4;
             let run = async |source: &Client, destination: &Client| {
-                let request = world.request_with(source, destination).bundle(bundle.clone());
+                let request = world.request_with(source, destination);
                 request.ready().await.unwrap().run(|progress| println!("{progress}")).await
             };
             let ended = if killed % 2 == 0 {
@@ -746,7 +734,6 @@ async fn a_cluster_moves_while_a_client_writes_though_the_process_is_killed() {
     assert!(killed > 5, "killed {killed} times");
     let again = world.request().plan().await;
     assert!(matches!(again, Ok(Planned::Ended(_))), "{again:?}");
-    crate::deprecated::a_finished_move_is_recognised(&world).await;
     ctl.ends(&format!("{MOVE} --yes"), 0).await.assert_snapshot("move-has-finished");
     assert!(checks_machines(&world.destination).await);
     let keys = keys(&world.new).await;
@@ -759,30 +746,6 @@ async fn a_cluster_moves_while_a_client_writes_though_the_process_is_killed() {
     assert_eq!(Some(&secrets.items[1].owner_references()[0].uid), cluster.uid().as_ref());
     let secrets: Vec<_> = secrets.iter().map(ResourceExt::name_any).collect();
     assert_eq!(secrets, ["key", "old-key", "pull-secret", "ssh-key"]);
-
-    let bundles = std::fs::read_dir(directory.path().join("clusters/prod")).unwrap();
-    let newest = bundles.map(|entry| entry.unwrap().path()).max().unwrap();
-    let objects =
-        output_of("age", &["-d", "-i", &key, newest.join("objects.json.age").to_str().unwrap()]);
-    let manifest = std::fs::read_to_string(newest.join("manifest.json")).unwrap();
-    // The value of the Secret `ssh-key`.
-    assert!(objects.contains("c3NoLWtleQ==") && !manifest.contains("c3NoLWtleQ=="));
-    assert!(
-        manifest.contains("Machine clusters-prod/computer-0") && !objects.contains("neighbour")
-    );
-    // A person may create these objects elsewhere. No computer must end then.
-    let list: Value = serde_json::from_str(&objects).unwrap();
-    let is_machine = |it: &&Value| it["kind"] == "Machine";
-    let machine = &list["items"].as_array().unwrap().iter().find(is_machine).unwrap()["metadata"];
-    assert_eq!(machine["annotations"]["cluster.x-k8s.io/paused"], "true");
-    assert!(machine["namespace"] == NAMESPACE && !objects.contains("ownerReferences"));
-}
-
-fn output_of(program: &str, arguments: &[&str]) -> String {
-    let output =
-        Command::new(find_asset(program, |_| Ok(())).unwrap()).args(arguments).output().unwrap();
-    assert!(output.status.success(), "{output:?}");
-    String::from_utf8(output.stdout).unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread")]

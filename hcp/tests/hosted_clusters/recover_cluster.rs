@@ -131,7 +131,9 @@ async fn a_cluster_is_rebuilt_from_a_scheduled_backup_and_names_the_nodes_that_h
         assert_eq!(set.data["spec"]["template"]["spec"]["containers"][0]["image"], "mirror/etcd");
         killed_at(&world, &store, |progress| progress.number == 3).await;
         killed_at(&world, &store, |progress| progress.number == 7).await;
-        crate::deprecated::a_recovery_that_serves_is_resumed(&world.destination.env, &store).await;
+        let undo = request(&world, &store).undo(true).ready().await;
+        let undone = async { undo?.run(|_| ()).await };
+        assert!(undone.await.unwrap_err().has("recovery-serves"));
         let all = format!("{} --yes", RECOVER.replace(PROD, "--all"));
         ctl.interrupt_at(&all, "clusters/prod: [7/8]").await;
         assert!(

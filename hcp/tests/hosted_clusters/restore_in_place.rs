@@ -30,7 +30,7 @@ use kube::{Client, ResourceExt as _};
 use serde_json::json;
 
 use crate::requests::RequestExt as _;
-use crate::{change_record, deprecated, forget_the_dead, keys};
+use crate::{change_record, forget_the_dead, keys};
 
 const PROD: &str = "clusters/prod";
 const NAMESPACE: &str = "clusters-prod";
@@ -252,7 +252,6 @@ async fn a_cluster_that_lost_two_members_gets_its_backup_back_though_the_process
 
     let (mut killed, mut has_refused) = (0, false);
     let restoring = async {
-        deprecated::a_restore_is_begun_and_undone(&world.env, &world.store).await;
         loop {
             // Every attempt gets at least one write further.
             let writes = 2 + killed * 5 % 7;
@@ -576,11 +575,7 @@ async fn a_wrong_template_of_etcd_is_refused_and_its_repair_reaches_all_pods() {
 async fn the_right_backup_is_restored_once_though_others_meddle() {
     let world = Box::pin(World::new()).await;
     let client = world.env.client();
-    let etcd = Found::of_namespace(&client, NAMESPACE).await.unwrap().client().unwrap();
-    let foreign = world.store.take("clusters/other", &etcd).await.unwrap();
-    let backup = world.back_up().await;
-    deprecated::a_restore_checks_the_given_manifest(&client, &world.store, &backup, &foreign).await;
-
+    world.back_up().await;
     world.back_up().await;
     world.refuses_what_a_policy_denies().await;
     let stale = world.plan(&client).await.unwrap();

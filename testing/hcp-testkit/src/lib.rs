@@ -92,8 +92,6 @@ mod s3;
 mod self_signed;
 mod server_process;
 mod shifted_clock;
-#[cfg(feature = "kube")]
-mod skipping;
 mod slow_link;
 mod stores;
 mod writer;
@@ -105,8 +103,6 @@ pub use cluster::EtcdCluster;
 pub use damage::FlipTarget;
 pub use error::TestkitError;
 pub use eventually::eventually;
-#[expect(deprecated, reason = "the function is released")]
-pub use extent::leave_out;
 pub use extent::{is_full_run, repeats};
 #[cfg(feature = "kube")]
 pub use hosted_etcd::{HostedEtcd, KubeletServer};

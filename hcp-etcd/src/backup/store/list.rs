@@ -184,19 +184,6 @@ impl BackupStore {
         Ok(Some(backup))
     }
 
-    /// Returns the names of the manifests that only a newer version of this crate can read, newest
-    /// first. If there are any, the first backup of [`list`](Self::list) may not be the newest one.
-    /// [`prune`](Self::prune) leaves their files alone.
-    ///
-    /// # Errors
-    /// [`BackupError`] if the store fails.
-    #[doc(hidden)]
-    pub async fn list_newer_formats(&self, cluster: &str) -> Result<Vec<String>, BackupError> {
-        let flawed = self.find(cluster).await?.flawed.into_iter();
-        let newer = flawed.filter(|entry| matches!(entry.flaw, Flaw::NewerFormat { .. }));
-        Ok(newer.map(|entry| entry.manifest).collect())
-    }
-
     /// Finds the backups of a cluster, even if some are damaged.
     pub(in crate::backup) async fn find(&self, cluster: &str) -> Result<Found, BackupError> {
         Ok(self.find_among(cluster, self.files(cluster).await?, usize::MAX).await)

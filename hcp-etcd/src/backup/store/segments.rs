@@ -53,20 +53,6 @@ impl BackupStore {
         Ok(catalog.with_backups(backups.to_vec()).recorded(cluster))
     }
 
-    /// Reads all segments (files of recorded changes), and returns an error for each file with a
-    /// wrong digest or signature. Needs no private key.
-    ///
-    /// # Errors
-    /// [`BackupError::Store`] if the store cannot be read.
-    #[deprecated(
-        since = "0.1.2",
-        note = "use `verify_segments`, which also reports where a recording was resumed without proof of the same history"
-    )]
-    #[doc(hidden)]
-    pub async fn check_segments(&self, cluster: &str) -> Result<Vec<BackupError>, BackupError> {
-        Ok(self.verify_segments(cluster).await?.damage)
-    }
-
     /// Reads all segments (files of recorded changes), and checks their digests and signatures.
     /// Needs no private key, and so cannot compare the data with etcd's hashes: only building a
     /// point-in-time backup with [`fold`](Self::fold) does that.

@@ -48,18 +48,4 @@ pub enum ProtobufErrorKind {
     /// A name, a label or a type that is also invalid in text.
     #[error("{}; fix the target or the rules", .0.rule())]
     Invalid(ErrorKind),
-    /// The rules separate series that protobuf writes as one metric.
-    #[deprecated(
-        since = "0.1.3",
-        note = "never returned: the filter writes such series as separate metrics"
-    )]
-    #[error(
-        "the rules separate series of {family:?} that protobuf writes as one metric; make the \
-         rules keep, drop or change _count, _sum, le=\"+Inf\" and the native histogram together, \
-         or scrape in a text format"
-    )]
-    NeedsText {
-        /// The name of the family, cut off after 200 characters.
-        family: String,
-    },
 }

@@ -6,7 +6,6 @@ use hcp_metrics::proxy::{
     ClientAuth, Endpoint, ProxyConfig, ProxyMetrics, ProxyService, ServerTls, Target, TargetTls,
     TlsError,
 };
-use tokio_util::sync::CancellationToken;
 
 use crate::proxy::harness::*;
 
@@ -141,29 +140,6 @@ async fn changed_certificates_are_used_and_bad_ones_are_not() {
     proxy.service.set_targets("c", vec![target(&old_target, trusted)]).unwrap();
     assert!(scrape(&new).await.unwrap().starts_with("the scrape failed"));
     assert_eq!(proxy.failures(), ["tls"]);
-}
-
-#[tokio::test]
-async fn certificates_are_reloaded_automatically() {
-    let (old, new) = (Pki::new(), Pki::new());
-    let server = old.server(None);
-    let proxy = Proxy::with_tls(patient_config(), server.clone()).await;
-    let identity = new.issue("proxy", "localhost");
-    fs::copy(&identity.certificate, old.path("proxy.crt")).unwrap();
-    fs::copy(&identity.key, old.path("proxy.key")).unwrap();
-    let shutdown = CancellationToken::new();
-    let period = std::time::Duration::from_millis(1);
-    let keeping = proxy.service.keep_certificates(period, Some(server), shutdown.clone());
-    let changed = async {
-        let series = "hcp_metrics_proxy_certificate_reloads_total{outcome=\"changed\"}";
-        while proxy.metric(series) == 0 {
-            tokio::task::yield_now().await;
-        }
-        shutdown.cancel();
-    };
-    tokio::join!(keeping, changed);
-    let scraper = Scraper::send_tls(proxy.address, new.scraper(None), ask("/healthz", &[]));
-    assert_eq!(scraper.await.unwrap().status, 200);
 }
 
 #[test]

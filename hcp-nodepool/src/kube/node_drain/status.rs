@@ -7,11 +7,8 @@ use hcp_core::Rule as _;
 use crate::drain::{Drain, Skip, Step};
 use crate::rollout::RolloutRule;
 
-/// The result of the deprecated `NodeDrain::step`. Use [`DrainOutcome`](super::DrainOutcome) instead.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-#[must_use]
-pub enum DrainStatus {
+/// The state of a drain after one turn, from which its [`DrainOutcome`](super::DrainOutcome) follows.
+pub(super) enum DrainStatus {
     /// The node was cordoned in this step.
     Cordoned,
     /// Pods are leaving, or are blocked.
@@ -21,7 +18,6 @@ pub enum DrainStatus {
     /// The drain could never end, so the node is not cordoned.
     Refused(RolloutRule),
     /// The drain has ended, or was forced to end. `Display` names all that is left.
-    #[non_exhaustive]
     Drained {
         /// The pods that stay, or are left after a timeout.
         drain: Drain,

@@ -26,12 +26,6 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 /// The time beyond the deadline in which a turn may still record its evictions.
 const LAST_WRITE: Duration = Duration::from_secs(4);
 
-pub(super) struct Turn {
-    pub(super) outcome: DrainOutcome,
-    /// `None` for a missing node, and after the deadline.
-    pub(super) status: Option<DrainStatus>,
-}
-
 /// The write that is due, and the status after that write.
 struct Decision {
     write: Write,
@@ -52,23 +46,23 @@ enum Write {
 }
 
 impl NodeDrain {
-    /// Takes turns until the drain has ended. `report` gets each turn with a new text.
+    /// Takes turns until the drain has ended. `report` gets each outcome with a new text.
     pub(super) async fn take_turns(
         &self,
         node: &str,
-        mut report: impl FnMut(&Turn),
-    ) -> Result<Turn, ControllerError> {
+        mut report: impl FnMut(&DrainOutcome),
+    ) -> Result<DrainOutcome, ControllerError> {
         let mut reported = String::new();
         let mut succeeded = Instant::now();
         loop {
             let pause = match self.bounded_turn(node, now()).await {
-                Ok(turn) => {
+                Ok(outcome) => {
                     succeeded = Instant::now();
-                    if reported != turn.outcome.message {
-                        reported.clone_from(&turn.outcome.message);
-                        report(&turn);
+                    if reported != outcome.message {
+                        reported.clone_from(&outcome.message);
+                        report(&outcome);
                     }
-                    let Some(pause) = turn.outcome.again_after() else { return Ok(turn) };
+                    let Some(pause) = outcome.again_after() else { return Ok(outcome) };
                     pause
                 }
                 Err(error) => {
@@ -90,7 +84,7 @@ impl NodeDrain {
         &'a self,
         name: &'a str,
         now: Timestamp,
-    ) -> BoxFuture<'a, Result<Turn, ControllerError>> {
+    ) -> BoxFuture<'a, Result<DrainOutcome, ControllerError>> {
         let left = self.evictions.deadline.map(|deadline| deadline.duration_since(now));
         let left = left.and_then(|left| Duration::try_from(left).ok());
         let limit = left.map_or(Duration::MAX, |left| left.saturating_add(LAST_WRITE));
@@ -99,10 +93,10 @@ impl NodeDrain {
         })
     }
 
-    async fn take_turn(&self, name: &str, now: Timestamp) -> Result<Turn, ControllerError> {
+    async fn take_turn(&self, name: &str, now: Timestamp) -> Result<DrainOutcome, ControllerError> {
         let mut nodes = self.read(Some(name), false, now).await?;
         let Some(node) = nodes.get(name).cloned() else {
-            return Ok(Turn { outcome: DrainOutcome::missing(name), status: None });
+            return Ok(DrainOutcome::missing(name));
         };
         let mut decision = self.decide(&node, &mut nodes, now).await?;
         if let Some(deadline) = self.evictions.deadline.filter(|deadline| now >= *deadline)
@@ -110,10 +104,7 @@ impl NodeDrain {
         {
             let outcome = decision.unwritten(now);
             let message = format!("{name} is not drained at its deadline {deadline:.0}: {outcome}");
-            return Ok(Turn {
-                outcome: outcome.ended_as(DrainPhase::Failed, message),
-                status: None,
-            });
+            return Ok(outcome.ended_as(DrainPhase::Failed, message));
         }
         let machine = machine_of(&node);
         let written = match &decision.write {
@@ -135,7 +126,7 @@ impl NodeDrain {
             tracing::warn!(node = name, "{warning}");
             outcome.message = format!("{outcome}; {warning}");
         }
-        Ok(Turn { outcome, status: Some(decision.status) })
+        Ok(outcome)
     }
 
     pub(super) async fn plan_turn(
@@ -268,12 +259,6 @@ impl Decision {
                 .clone_into(&mut outcome.message);
         }
         outcome
-    }
-}
-
-impl Turn {
-    pub(super) fn into_status(self) -> Result<DrainStatus, ControllerError> {
-        self.status.ok_or(ControllerError::Refused(self.outcome.message))
     }
 }
 

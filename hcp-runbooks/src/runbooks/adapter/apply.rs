@@ -76,7 +76,6 @@ pub(crate) async fn apply(connection: Connection<'_>, effect: &Effect) -> Result
         Effect::SetHandsOff(reason) => boxed(|| etcd::set_hands_off(connection, reason.as_deref())),
         Effect::AcceptCluster => boxed(|| etcd::accept_cluster(connection)),
         Effect::SetRepairHistory(history) => boxed(|| etcd::set_history(connection, history)),
-        Effect::WriteBundle(backup, objects) => boxed(|| copy::bundle(connection, backup, objects)),
         Effect::WriteUrl(backup) => boxed(|| script::renew_url(connection, backup)),
         Effect::DeleteUrl => boxed(|| delete_in_plane(connection, "Secret", RESTORE, None)),
         Effect::AddScript(arguments) => boxed(|| script::set(connection, Some(arguments))),

@@ -18,7 +18,6 @@ use tokio::sync::{Mutex, OnceCell};
 use tokio::time::Instant;
 
 use super::archive::{Amendments, Archive};
-use super::bundle::Bundle;
 use super::objects::Objects;
 use super::process::Process;
 use crate::runbooks::data::error::Fault;
@@ -39,7 +38,6 @@ pub(crate) struct Connections {
     pub(crate) store: BackupStore,
     pub(crate) options: RunOptions,
     pub(crate) process: Process,
-    pub(crate) bundle: Option<Bundle>,
     /// The hub of MCE or ACM, if it is neither of the sides.
     pub(super) hub: Option<Client>,
     /// The side that has the journal.
@@ -89,7 +87,6 @@ impl Connections {
             options: RunOptions::default(),
             process: Process::new(),
             home: if clients.len() == 1 { Side::Only } else { Side::Source },
-            bundle: None,
             hub: None,
             stores_fold: false,
             only_reads: false,

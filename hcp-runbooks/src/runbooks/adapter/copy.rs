@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::slice::from_ref;
 use std::sync::Arc;
 
-use hcp_etcd::backup::Backup;
 use k8s_openapi::api::core::v1::Namespace;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::ResourceExt as _;
@@ -179,22 +178,6 @@ pub(super) async fn try_copies(
         connection.collection_of(id).try_create(&paused_copy(id, &original)).await?;
     }
     Ok(())
-}
-
-/// Writes copies of this side's objects into the bundle. They have no owners, because the garbage
-/// collector of another side would delete such a Machine, and so end its instance.
-pub(super) async fn bundle(
-    connection: Connection<'_>,
-    backup: &Backup,
-    objects: &[ObjectId],
-) -> Result<(), Fault> {
-    let Some(bundle) = &connection.shared.bundle else { return Ok(()) };
-    let copies = fetch(connection, objects)
-        .await?
-        .into_iter()
-        .map(|(id, original)| (id, paused_copy(id, &original)))
-        .collect();
-    Ok(bundle.write(backup, copies).await?)
 }
 
 async fn original_root(

@@ -15,8 +15,6 @@ use crate::runbooks::data::timing::REQUEST_TIMEOUT;
 use crate::runbooks::data::view::etcd::{Etcd, Repairs};
 use crate::runbooks::data::view::heartbeats::NODE_LEASES;
 
-const LOG_TARGET: &str = "hcp::runbooks::adapter::etcd";
-
 pub(super) async fn view(connection: Connection<'_>, depth: Depth) -> Result<Etcd, Fault> {
     Ok(examine(connection, depth).await?.0)
 }
@@ -66,7 +64,10 @@ pub(super) async fn send_tail(connection: Connection<'_>, base: &Backup) -> Resu
     let source =
         connection.other().etcd().await.map_err(|fault| fault.on(connection.side.other()))?;
     let tail = hcp_etcd::backup::send_tail(base, &source, &connection.etcd().await?).await?;
-    tracing::info!(target: LOG_TARGET, keys = tail.keys, "etcd on the destination cluster has received the writes that were made since the backup");
+    tracing::info!(
+        keys = tail.keys,
+        "etcd on the destination cluster has received the writes that were made since the backup"
+    );
     Ok(Outcome::TailSent(Handover { source: tail.original, destination: tail.restored }))
 }
 

@@ -153,9 +153,6 @@ pub(crate) async fn read(
         Part::SkipsTrial => {
             view.skips_trial = ReadState::Known(connection.shared.options.skip_trial);
         }
-        Part::WantsBundle => {
-            view.wants_bundle = ReadState::Known(connection.shared.bundle.is_some());
-        }
         Part::KeepsSecrets => {
             view.keeps_secrets = ReadState::Known(connection.shared.store.has_recipients());
         }

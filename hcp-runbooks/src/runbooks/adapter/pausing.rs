@@ -15,8 +15,6 @@ use crate::runbooks::data::reason::{Refusal, Wait};
 use crate::runbooks::data::view::object::HYPERSHIFT;
 use crate::runbooks::data::view::roots::Reconciliation;
 
-const LOG_TARGET: &str = "hcp::runbooks::adapter::pausing";
-
 pub(super) async fn reconciliation(connection: Connection<'_>) -> Result<Reconciliation, Fault> {
     let observed = pause::observe(connection.client, &connection.shared.location.target).await?;
     Ok(Reconciliation {
@@ -138,6 +136,6 @@ const fn outcome(written: &[String]) -> Outcome {
 /// Logs the writes here, because the engine learns only of the wait that usually follows them.
 fn report(connection: Connection<'_>, verb: &str, written: &[String]) {
     for object in written {
-        tracing::info!(target: LOG_TARGET, side = %connection.side, change = %format_args!("{verb} {object}"), "made this change");
+        tracing::info!(side = %connection.side, change = %format_args!("{verb} {object}"), "made this change");
     }
 }

@@ -19,8 +19,6 @@ use crate::runbooks::data::timing::POLL_INTERVAL;
 use crate::runbooks::data::view::object::items;
 use crate::runbooks::data::view::workloads::RESTORE;
 
-const LOG_TARGET: &str = "hcp::runbooks::adapter::send";
-
 /// A link to the incomplete snapshot. It leads nowhere unless the script waits.
 const INBOX: &str = "/etc/restore-scratch/inbox";
 /// A link to the folder for a finished data directory.
@@ -94,7 +92,7 @@ if [ -e {OFFER} ]; then WORK={FOLDER}; {arrived}; cat {OFFER}; fi"#,
     let mut lines = answer.lines().map(str::trim);
     let arrived = lines.next().and_then(|line| line.parse::<u64>().ok());
     let Some(arrived) = arrived.filter(|arrived| *arrived < backup.size) else { return Ok(None) };
-    tracing::info!(target: LOG_TARGET, pod = container.pod, arrived, size = backup.size, "sending the backup");
+    tracing::info!(pod = container.pod, arrived, size = backup.size, "sending the backup");
     let body = backup.size.saturating_sub(TRAILER);
     let probed = lines.next().filter(|_| arrived < body).unwrap_or_default();
     let database_from = lines.next().and_then(|line| line.parse().ok()).unwrap_or(0);
@@ -125,7 +123,6 @@ async fn to_group(group: &[Recipient<'_>], need: &Need, backup: &Backup) -> Resu
             return send_directory(group, need.encoding, &directory).await;
         }
         tracing::info!(
-            target: LOG_TARGET,
             "the etcd members restore the snapshot with etcdutl themselves; this program does not build \
              their data directory, because its scratch directory is too small, or it is untested with \
              their etcd version or settings"

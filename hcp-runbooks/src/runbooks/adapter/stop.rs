@@ -14,8 +14,6 @@ use crate::runbooks::data::effect::Scale;
 use crate::runbooks::data::error::Fault;
 use crate::runbooks::data::view::workloads::{DEPLOYMENT, STOPPED_AT, STOPPED_REPLICAS, Workload};
 
-const LOG_TARGET: &str = "hcp::runbooks::adapter::stop";
-
 pub(super) async fn scale_all(
     connection: Connection<'_>,
     workloads: &[Scale],
@@ -98,7 +96,7 @@ async fn retire_replica_sets(
     let retire = |name: String| async move {
         let deleted = sets.delete(&name, &DeleteParams::orphan()).await;
         // The stop works without this permission. It then also has to kill the replacements.
-        let warn = |error: &kube::Error| tracing::warn!(target: LOG_TARGET, name, %error, "an old ReplicaSet could not be deleted");
+        let warn = |error: &kube::Error| tracing::warn!(name, %error, "an old ReplicaSet could not be deleted");
         deleted.inspect_err(warn).ok().map(|_| name)
     };
     let requests: Vec<_> = names.into_iter().map(retire).collect();

@@ -239,8 +239,6 @@ parts! {
     UrlIsFresh url_is_fresh: bool,
     /// `true` if the caller wants no pods besides those of etcd.
     SkipsTrial skips_trial: bool,
-    /// `true` if the caller has named a place for bundles.
-    WantsBundle wants_bundle: bool,
     /// `true` if the store has recipients, so that it can keep whole backups.
     KeepsSecrets keeps_secrets: bool,
     /// The backups of the cluster, the newest first.

@@ -38,7 +38,6 @@ pub(crate) enum Effect {
     BackUp,
     /// Backs up etcd together with these objects.
     BackUpWhole(Vec<ObjectId>),
-    WriteBundle(Arc<Backup>, Vec<ObjectId>),
     RunTrial(Arc<Backup>),
     /// Lets the operator judge a paused copy of this `HostedCluster`, under another name.
     TryCluster(ObjectId),
@@ -224,7 +223,6 @@ impl Effect {
                 | Self::SetRepairHistory(_)
                 | Self::BackUp
                 | Self::BackUpWhole(_)
-                | Self::WriteBundle(..)
                 | Self::RunTrial(_)
                 | Self::TryCluster(_)
                 | Self::WriteUrl(_)
@@ -289,7 +287,6 @@ impl fmt::Display for Effect {
             Self::SetRepairHistory(_) => f.write_str("write etcd's earlier repair history back"),
             Self::BackUp => f.write_str("back up etcd"),
             Self::BackUpWhole(_) => f.write_str("back up etcd and the objects of the cluster"),
-            Self::WriteBundle(backup, _) => write!(f, "write the bundle for {}", backup.file),
             Self::RunTrial(backup) => {
                 write!(f, "run a test pod that fetches the backup {}", backup.file)
             }

@@ -27,8 +27,6 @@ use crate::runbooks::data::reason::{Reason, Refusal, Wait};
 use crate::runbooks::data::result::RunResult;
 use crate::runbooks::data::steps::{Direction, Progress, RunState, Steps};
 
-const LOG_TARGET: &str = "hcp::runbooks::driver";
-
 /// The part of a plan that all runbooks have.
 pub(crate) struct PlanState<S> {
     pub(crate) connections: Connections,
@@ -156,11 +154,6 @@ pub(crate) fn claim(connections: &Connections) -> Claim {
     Claim::new(connections.home_client(), &connections.location.namespace, &connections.process)
 }
 
-/// Returns the steps that an undo would take now.
-pub(crate) async fn undo_steps<R: Runbook>(runbook: &R) -> Result<Steps, Stopped> {
-    Ok(undo_state(runbook).await?.listing())
-}
-
 /// Returns the state in which an undo would begin. Changes nothing.
 pub(crate) async fn undo_state<R: Runbook>(runbook: &R) -> Result<R::State, Stopped> {
     let plan_state = runbook.plan_state();
@@ -180,7 +173,7 @@ pub(crate) fn drive<'a, R: Runbook>(
         }
         let plan_state = runbook.plan_state();
         let cluster = &plan_state.connections.location.target;
-        let span = info_span!(target: LOG_TARGET, "runbook", runbook = R::State::RUNBOOK, hosted_cluster = %cluster, run = plan_state.state.run());
+        let span = info_span!("runbook", runbook = R::State::RUNBOOK, hosted_cluster = %cluster, run = plan_state.state.run());
         let mut unfinished = plan_state.is_continued.then(|| plan_state.state.situation());
         let ended = work(&runbook, direction, &mut progress, &mut unfinished).boxed().instrument(span.clone()).await;
         let ended = match ended {
@@ -192,7 +185,7 @@ pub(crate) fn drive<'a, R: Runbook>(
             let is_of_others = matches!(stopped.error, RunbookError::Taken { .. }) || stopped.has("run-ended");
             stopped.unfinished = unfinished.filter(|_| !is_of_others);
             let reasons = joined(stopped.reasons.iter().map(|reason| reason.id));
-            warn!(target: LOG_TARGET, parent: &span, reasons, error = causes(&stopped), "stopped");
+            warn!(parent: &span, reasons, error = causes(&stopped), "stopped");
             stopped
         })
     }

@@ -25,8 +25,6 @@ use crate::runbooks::data::error::{Fault, RunbookError};
 use crate::runbooks::data::location::JOURNAL_LEASE;
 use crate::runbooks::data::reason::Refusal;
 
-const LOG_TARGET: &str = "hcp::runbooks::journal";
-
 /// The time after which a process that has stopped writing the Lease counts as dead.
 const LEASE_DURATION: Duration = Duration::from_secs(30);
 /// The time after which a process writes the Lease again.
@@ -116,7 +114,10 @@ impl Claim {
         let begun = Instant::now();
         let first = version(lease.as_ref());
         if let Some(holder) = other(lease.as_ref()) {
-            tracing::info!(target: LOG_TARGET, holder, "waiting up to 30 seconds for the Lease of an earlier process to expire");
+            tracing::info!(
+                holder,
+                "waiting up to 30 seconds for the Lease of an earlier process to expire"
+            );
         }
         while let Some(holder) = other(lease.as_ref()) {
             // A process that lives writes the Lease. The clocks of two machines do not matter.

@@ -24,8 +24,6 @@ use crate::runbooks::data::reason::{Reason, Wait};
 use crate::runbooks::data::steps::{Progress, Row};
 use crate::runbooks::data::timing::{STALL_TIMEOUT, STEP_TIMEOUT};
 
-const LOG_TARGET: &str = "hcp::runbooks::engine";
-
 /// The rounds of effects in one attempt. More mean that somebody works against the run.
 const MAX_ROUNDS: usize = 50;
 
@@ -88,13 +86,13 @@ async fn act(
         let outcome = failures.see(side, apply::apply(connections.to(side, run), &effect).await);
         match &outcome {
             ReadState::Known(Outcome::Changed | Outcome::BackedUp(_) | Outcome::TailSent(_)) => {
-                info!(target: LOG_TARGET, %side, change = %effect, "made this change");
+                info!(%side, change = %effect, "made this change");
                 if !effect.keeps_views() {
                     views.sites[side.index()] = SiteView::default();
                 }
             }
             ReadState::Unreachable(failure) => {
-                warn!(target: LOG_TARGET, %side, change = %effect, error = failure.text, "a change to the cluster has failed, and may have been partly applied");
+                warn!(%side, change = %effect, error = failure.text, "a change to the cluster has failed, and may have been partly applied");
             }
             ReadState::Known(Outcome::Unchanged | Outcome::Declined(_))
             | ReadState::Unread
@@ -120,7 +118,8 @@ pub(crate) async fn run_steps<'f, S: Stored>(
     let mut runner = Runner { connections, progress, slowest: Duration::ZERO };
     while let Some(row) = journal.state.row() {
         let state = &journal.state;
-        let span = info_span!(target: LOG_TARGET, "step", step = row.name, number = state.done() + 1, undo = state.is_undo());
+        let span =
+            info_span!("step", step = row.name, number = state.done() + 1, undo = state.is_undo());
         runner.step(journal, row, &attempt).instrument(span).await?;
     }
     Ok(())
@@ -201,7 +200,7 @@ impl Runner<'_> {
         if let Some(given_up) = given_up {
             self.report(&given_up.describe(&self.connections.location), &waits);
         } else {
-            info!(target: LOG_TARGET, "done");
+            info!("done");
             (self.progress)(&waits.done);
         }
         Ok(())
@@ -264,7 +263,7 @@ impl Runner<'_> {
         }
         if is_news {
             let reason = wait.describe(&self.connections.location);
-            debug!(target: LOG_TARGET, reason = reason.id, place = reason.place, "waiting");
+            debug!(reason = reason.id, place = reason.place, "waiting");
             self.report(&reason, waits);
             waits.event = None;
             waits.last_news = Instant::now();

@@ -128,7 +128,6 @@ impl World {
             | Effect::ResumeRecoveryJob
             | Effect::AcceptCluster
             | Effect::SetRepairHistory(_)
-            | Effect::WriteBundle(..)
             | Effect::RunTrial(_)
             | Effect::TryCluster(_)
             | Effect::DisarmAlarms

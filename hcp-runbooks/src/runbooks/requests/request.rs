@@ -11,7 +11,6 @@ use super::planned::Planned;
 use super::run_inputs::{RunInputs, RunSettings, Task};
 use super::runs::{Runs, Turn};
 use crate::objects::Keys;
-use crate::runbooks::adapter::bundle::Bundle;
 use crate::runbooks::adapter::process::Process;
 use crate::runbooks::data::error::Stopped;
 use crate::runbooks::data::options::{MoveChoices, RecoverChoices, RestoreChoices, RunOptions};
@@ -87,7 +86,6 @@ impl<C> Request<C> {
             store: store.clone(),
             key: None,
             user: None,
-            bundle: None,
             hub: None,
             encryption_keys: Keys::default(),
             settings: RunSettings {
@@ -162,14 +160,6 @@ impl Request<MoveChoices> {
     /// keeps the cluster attached to it. Give the same hub to each process.
     pub fn hub(mut self, hub: &Client) -> Self {
         self.inputs.hub = Some(hub.clone());
-        self
-    }
-
-    /// Also writes bundles; see [`MoveCluster::with_bundle`](crate::runbooks::MoveCluster::with_bundle).
-    #[deprecated(since = "0.1.1", note = "give the store recipients, for whole backups")]
-    #[doc(hidden)]
-    pub fn bundle(mut self, bundle: Bundle) -> Self {
-        self.inputs.bundle = Some(bundle);
         self
     }
 }

@@ -12,7 +12,6 @@ use tokio::time::timeout;
 
 use super::planned::{Plan, Planned};
 use crate::objects::Keys;
-use crate::runbooks::adapter::bundle::Bundle;
 use crate::runbooks::adapter::connection::Connections;
 use crate::runbooks::adapter::process::Process;
 use crate::runbooks::data::decision::Probe;
@@ -28,12 +27,13 @@ use crate::runbooks::engine::journal::record::Stored;
 use crate::runbooks::engine::key::{Key, Use};
 use crate::runbooks::engine::step_loop;
 use crate::runbooks::procedures::move_cluster::state::MoveState;
+use crate::runbooks::procedures::recover::context::SilentNodes;
 use crate::runbooks::procedures::recover::state::RecoverState;
 use crate::runbooks::procedures::restore::plan::ResumeMode;
 use crate::runbooks::procedures::restore::state::RestoreState;
 use crate::runbooks::rules::preparation;
 use crate::runbooks::tasks::backup_selector::BackupSelector;
-use crate::runbooks::tasks::move_cluster::{MoveCluster, MovePlan};
+use crate::runbooks::tasks::move_cluster::MoveCluster;
 use crate::runbooks::tasks::recover::RecoverCluster;
 use crate::runbooks::tasks::restore::RestoreInPlace;
 
@@ -44,7 +44,6 @@ pub(super) struct RunInputs {
     pub(super) cluster: String,
     pub(super) store: BackupStore,
     pub(super) key: Option<String>,
-    pub(super) bundle: Option<Bundle>,
     pub(super) hub: Option<Client>,
     /// The person or the program that others see as the holder of the Lease.
     pub(super) user: Option<String>,
@@ -88,7 +87,6 @@ impl RunInputs {
         connections.options = self.settings.options.clone();
         connections.process = process.clone();
         connections.process.holder.extend(self.user.iter().flat_map(|user| [" (", user, ")"]));
-        connections.bundle.clone_from(&self.bundle);
         connections.amendments.keys = self.encryption_keys.clone();
         if let Task::Recover(choices) = &self.settings.task {
             connections.amendments.release.clone_from(&choices.release);
@@ -254,22 +252,20 @@ impl RunInputs {
                 let mut choices = choices.clone();
                 // An undo begins no move.
                 choices.without_whole_backup |= self.settings.direction == Direction::Undo;
-                match MoveCluster::find(connections, Some(choices)).await.map_err(describe)? {
-                    MovePlan::Ready(plan) => self.ready(*plan).await,
-                    MovePlan::Finished => Ok(Planned::Ended(Box::<RunResult>::default())),
+                match MoveCluster::find(connections, choices).await.map_err(describe)? {
+                    Some(plan) => self.ready(plan).await,
+                    None => Ok(Planned::Ended(Box::<RunResult>::default())),
                 }
             }
             Task::Recover(choices) => {
                 let selector = selector(&connections, choices.backup.as_deref(), choices.at).await;
                 let plan =
                     RecoverCluster::find(connections, selector.map_err(describe)?).boxed().await;
-                let plan = plan.map_err(describe)?;
-                self.ready(if choices.leave_silent_nodes {
-                    plan.leaving_silent_nodes()
-                } else {
-                    plan
-                })
-                .await
+                let mut plan = plan.map_err(describe)?;
+                if choices.leave_silent_nodes {
+                    plan.silent_nodes = SilentNodes::Leave;
+                }
+                self.ready(plan).await
             }
         }
     }

@@ -37,14 +37,11 @@ use crate::runbooks::procedures::move_cluster::{decide, forward, outage, plan, t
 use crate::runbooks::rules::forecast::{warnings, write_warnings};
 use crate::runbooks::rules::notice::Notice;
 
-const LOG_TARGET: &str = "hcp::runbooks::move_cluster";
-
 const UNSEEN_ARRIVAL: &str = "the reported downtime ends when the API became ready, not when the first node reconnected, \
         because no node was seen to connect";
 
-/// A planned move. Use [`move_cluster`](crate::runbooks::move_cluster()) instead, which explains it.
-#[doc(hidden)]
-pub struct MoveCluster {
+/// A planned move.
+pub(crate) struct MoveCluster {
     pub(crate) plan_state: PlanState<MoveState>,
     pub(crate) choices: MoveChoices,
     /// `true` if the store has recipients, so that the backups of the move are whole.
@@ -56,28 +53,16 @@ pub struct MoveCluster {
     estimate: Option<Estimate>,
 }
 
-/// The result of [`MoveCluster::try_plan`].
-#[derive(Debug)]
-#[expect(clippy::exhaustive_enums, reason = "a move has finished, or it has not")]
-#[doc(hidden)]
-pub enum MovePlan {
-    /// The move can begin or continue.
-    Ready(Box<MoveCluster>),
-    /// A move has brought the cluster to the destination, and has removed it from the source.
-    Finished,
-}
-
 impl MoveCluster {
-    /// Without `choices`, the caller may still make them. Step 1 then checks what depends on them.
+    /// Returns `None` if a move has brought the cluster to the destination, and has removed it from the source.
     pub(crate) async fn find(
         mut connections: Connections,
-        choices: Option<MoveChoices>,
-    ) -> Result<MovePlan, Fault> {
+        mut choices: MoveChoices,
+    ) -> Result<Option<Self>, Fault> {
         let begun = claim(&connections).unfinished::<MoveState>().await?.map(|entry| entry.state);
         let run = begun.as_ref().map_or_else(new_run, |begun| begun.run.clone());
-        let lenient = MoveChoices { addresses_by_hand: true, ..MoveChoices::default() };
         let planned = step_loop::attempt(&connections, &run, |views, now| {
-            let choices = choices.as_ref().unwrap_or(&lenient);
+            let choices = &choices;
             let Some(state) = plan::plan(begun.as_ref(), choices, &run, views, now)? else {
                 return Ok(None);
             };
@@ -89,27 +74,19 @@ impl MoveCluster {
             Ok(Some((state, notices, risks, uses_ovn, estimate)))
         });
         let Some((state, notices, risks, uses_ovn, estimate)) = planned.await? else {
-            return Ok(MovePlan::Finished);
+            return Ok(None);
         };
         if begun.is_none() {
             check_store(&connections).await?;
         }
         connections.location.target.uid = Some(state.uid.clone());
         let backs_up_whole = connections.store.has_recipients();
-        let mut choices = choices.unwrap_or_default();
         choices.max_outage_seconds =
             choices.max_outage_seconds.or_else(|| outage::default_limit(&state, estimate));
         let warnings = warnings(&risks, &connections.location);
         let plan_state =
             PlanState { warnings, ..PlanState::new(connections, state, begun.is_some()) };
-        Ok(MovePlan::Ready(Box::new(Self {
-            plan_state,
-            choices,
-            backs_up_whole,
-            uses_ovn,
-            notices,
-            estimate,
-        })))
+        Ok(Some(Self { plan_state, choices, backs_up_whole, uses_ovn, notices, estimate }))
     }
 
     /// Writes what the choices mean for the steps that are still to come.
@@ -233,7 +210,7 @@ impl Runbook for MoveCluster {
         result.notes.extend(state.downtime.since.map(|_| UNSEEN_ARRIVAL.to_owned()));
         let last_data = state.last_restored().map(|(side, backup)| (side, backup.clone()));
         let note = if state.is_undo() { state.went_back_for } else { state.network_left };
-        result.notes.extend(note.inspect(|note| tracing::warn!(target: LOG_TARGET, "{note}")));
+        result.notes.extend(note.inspect(|note| tracing::warn!("{note}")));
         async move {
             if let Some((side, backup)) = &last_data {
                 // A move leaves no good data behind, so it never counts as a mistake.
@@ -290,15 +267,7 @@ impl fmt::Display for MoveCluster {
         state.listing().fmt(f)?;
         write_warnings(f, &self.plan_state.warnings)?;
         if !state.is_undo() && !state.phase.has_reached(Step::AddScript) {
-            if let Some(bundle) = &connections.bundle {
-                let directory = bundle.directory.display();
-                writeln!(
-                    f,
-                    "With each of its backups of the source, this move writes a bundle (an encrypted \
-                     export of the cluster's objects and keys) to {directory}. Keep the newest until \
-                     the move has finished: a rescue by hand can create the objects from it."
-                )?;
-            } else if *backs_up_whole {
+            if *backs_up_whole {
                 writeln!(
                     f,
                     "Steps {trial} and {backup} take whole backups (etcd plus the cluster's objects and \

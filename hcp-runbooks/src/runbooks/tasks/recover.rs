@@ -38,9 +38,8 @@ use crate::runbooks::rules::notice::Notice;
 #[expect(clippy::exhaustive_structs, reason = "callers make the statement by writing its name")]
 pub struct SourceIsOff;
 
-/// A planned recovery. Use [`recover`](crate::runbooks::recover()) instead, which explains it.
-#[doc(hidden)]
-pub struct RecoverCluster {
+/// A planned recovery.
+pub(crate) struct RecoverCluster {
     pub(crate) plan_state: PlanState<RecoverState>,
     pub(crate) silent_nodes: SilentNodes,
     pub(crate) notices: Vec<Notice>,

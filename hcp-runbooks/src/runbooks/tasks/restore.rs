@@ -33,9 +33,8 @@ use crate::runbooks::rules::forecast::{warnings, write_warnings};
 use crate::runbooks::rules::notice::Notice;
 use crate::runbooks::rules::space::needed_space;
 
-/// A planned restore. Use [`restore`](crate::runbooks::restore()) instead, which explains it.
-#[doc(hidden)]
-pub struct RestoreInPlace {
+/// A planned restore.
+pub(crate) struct RestoreInPlace {
     pub(crate) plan_state: PlanState<RestoreState>,
     /// The generation of etcd's StatefulSet at the time of the plan.
     etcd_generation: Option<i64>,

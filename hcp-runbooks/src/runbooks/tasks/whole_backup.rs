@@ -12,8 +12,6 @@ use crate::runbooks::data::location::{Location, Side};
 use crate::runbooks::engine::step_loop;
 use crate::runbooks::rules::contents;
 
-const LOG_TARGET: &str = "hcp::runbooks::whole_backup";
-
 /// Takes a backup from which [`recover`](crate::recover()) can rebuild `cluster`, such as `clusters/prod`.
 ///
 /// The objects include Secrets, so the store must have `age` recipients. It needs no private key.
@@ -71,7 +69,7 @@ async fn attachment(connections: &Connections) -> Result<Attachment, Fault> {
     .await?;
     // A role from before hosts were saved must not stop the backups.
     for gap in gaps.iter().filter(|gap| matches!(gap, BackupGap::Hosts { .. })) {
-        tracing::warn!(target: LOG_TARGET, hosted_cluster = %connections.location.target, "{gap}");
+        tracing::warn!(hosted_cluster = %connections.location.target, "{gap}");
     }
     capture::attachment(connections.to(Side::Only, ""), &ids).await
 }

@@ -67,7 +67,7 @@ async fn an_undo_is_killed_abandoned_and_repeated_and_keeps_all_writes() {
     let parts = [
         "hosted_cluster=clusters/prod",
         "number=7 undo=false",
-        "hcp::runbooks::engine: made this change side=source",
+        "hcp_runbooks::runbooks::engine::step_loop: made this change side=source",
         "kube-apiserver to 0",
     ];
     assert!(log.lines().any(|line| parts.iter().all(|part| line.contains(part))), "{log}");

@@ -70,10 +70,9 @@ async fn a_backup_of_a_newer_format_is_named_and_kept_and_hides_no_other() {
 
     let store = BackupStore::directory(directory.path()).unwrap();
     assert_eq!(store.list("clusters/prod").await.unwrap().len(), 1);
-    assert_eq!(
-        store.list_newer_formats("clusters/prod").await.unwrap(),
-        ["clusters/prod/20261229T000000.000Z.json"]
-    );
+    let [newer] = &store.listing("clusters/prod").await.unwrap().flawed[..] else { panic!() };
+    assert_eq!(newer.manifest, "clusters/prod/20261229T000000.000Z.json");
+    assert!(matches!(newer.flaw, hcp_etcd::backup::Flaw::NewerFormat { .. }));
     assert_eq!(store.prune("clusters/prod", &Retention::default()).await.unwrap(), []);
     assert!(snapshot.exists());
 }

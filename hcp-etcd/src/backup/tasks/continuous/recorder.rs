@@ -183,12 +183,6 @@ impl Recorder {
         self
     }
 
-    /// Changes nothing: each recorder finishes its running backup at a stop.
-    #[must_use]
-    pub const fn finishing_backups(self) -> Self {
-        self
-    }
-
     /// Continues the state of an earlier recorder, in its channel.
     #[cfg(feature = "metrics")]
     pub(in crate::backup) fn reporting_to(self, state: watch::Sender<Recording>) -> Self {

@@ -23,7 +23,7 @@ use crate::runbooks::rules::workloads::{no_claim_is_deleted, resume_stopped};
 use crate::runbooks::rules::{hosts, hub, removal, repairs, space, start};
 
 pub(super) fn try_store(context: DecisionContext<'_>) -> Decision<Event> {
-    let backup = back_up_source(context)?;
+    let backup = best_backup(context.source).cloned()?;
     can_deliver(context.destination, &backup)?;
     if !backup.is_plain() {
         // Taking a backup needs no private key, but the next steps do.
@@ -67,7 +67,7 @@ pub(super) fn copy_configuration(context: DecisionContext<'_>) -> Decision<Event
 pub(super) fn back_up(context: DecisionContext<'_>) -> Decision<Event> {
     let generation = context.source.workloads()?.api_generation();
     let before = baseline_at_stop(context)?;
-    let backup = back_up_source(context)?;
+    let backup = best_backup(context.source).cloned()?;
     if let Some(trial) =
         context.state.backups.trial.as_ref().filter(|trial| backup.lacks_data_of(trial))
     {
@@ -288,16 +288,6 @@ fn best_backup(reader: SideReader<'_>) -> Decision<&Arc<Backup>> {
     } else {
         reader.back_up()
     }
-}
-
-fn back_up_source(context: DecisionContext<'_>) -> Decision<Arc<Backup>> {
-    let backup = best_backup(context.source)?;
-    if *context.source.wants_bundle()? {
-        let objects =
-            [configuration::moving(context.source)?, machines_and_roots(context.source)?].concat();
-        context.source.apply(Effect::WriteBundle(backup.clone(), objects))?;
-    }
-    Ok(backup.clone())
 }
 
 /// Copies the settings, and the Lease that keeps other runbooks away from the destination.

@@ -43,7 +43,7 @@ pub(super) fn none_for_new_move(context: DecisionContext<'_>) -> Decision {
 /// Refuses if nothing could rebuild the cluster after the loss of a side, unless the caller wants that.
 fn has_way_back(context: DecisionContext<'_>) -> Decision {
     let DecisionContext { source, choices, .. } = context;
-    if choices.without_whole_backup || *source.keeps_secrets()? || *source.wants_bundle()? {
+    if choices.without_whole_backup || *source.keeps_secrets()? {
         return Ok(());
     }
     refuse(Refusal::NoWayBack)

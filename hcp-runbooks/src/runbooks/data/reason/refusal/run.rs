@@ -21,13 +21,6 @@ subject! {
             {known}",
         next: [ExpectNodes],
     }
-    BundleFailed { directory: String, program: String, error: String } = "bundle-failed" {
-        place: "{directory}",
-        problem: "cannot write a bundle to {directory}: {error}",
-        remedy: "check the directory, the recipient (the public age key) and the program \
-            {program}, and run again or undo; the cluster is paused",
-    }
-
     // The journal
     ClusterRecreated = "cluster-recreated" {
         place: "Lease {namespace}/hcp-runbook",

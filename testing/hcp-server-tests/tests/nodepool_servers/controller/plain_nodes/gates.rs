@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use hcp_nodepool::kube::{DrainStatus, Gate, NodeDrain};
+use hcp_nodepool::kube::{Gate, NodeDrain};
 
 use super::*;
 
@@ -74,7 +74,6 @@ async fn two_rollouts_name_each_other_and_one_goes_first() -> Result {
 }
 
 #[tokio::test]
-#[expect(deprecated, reason = "released programs call `run` and `step`")]
 async fn a_single_drain_says_why_it_waits_gives_its_node_back_and_is_undone() -> Result {
     let server = SERVER.share().await?;
     let client = &server.client;
@@ -82,13 +81,13 @@ async fn a_single_drain_says_why_it_waits_gives_its_node_back_and_is_undone() ->
     // No kubelet ends this pod.
     create(client, &pod_on("single-0", "single")).await?;
     let drain = NodeDrain::new(client.clone(), "host");
-    assert!(drain.run("typo", |_| {}).await.expect_err("no node").to_string().contains("no node"));
-    assert_eq!(drain.step("single-0", now()).await?, DrainStatus::Cordoned);
+    assert!(drain.finish("typo", |_| {}).await?.message.contains("no node"));
+    assert_eq!(drain.turn("single-0", now()).await?.message, "the node is cordoned");
     let other = NodeDrain::new(client.clone(), "other");
-    assert!(other.step("single-0", now()).await?.to_string().contains("the rollout host keeps"));
+    assert!(other.turn("single-0", now()).await?.to_string().contains("the rollout host keeps"));
     other.undo("single-0").await?;
     for minute in 0..=12 {
-        let status = drain.step("single-0", later(minute)).await?.to_string();
+        let status = drain.turn("single-0", later(minute)).await?.to_string();
         assert!(status.contains("default/single"), "{status}");
         let is_back = cluster.out_of_service().await?.is_empty();
         assert!(minute == 10 || is_back == (minute > 10), "{minute}: {status}");
@@ -96,15 +95,14 @@ async fn a_single_drain_says_why_it_waits_gives_its_node_back_and_is_undone() ->
     drain.undo("single-0").await?;
     cluster.assert_no_trace().await?;
 
-    let (sparing, mut last) =
-        (NodeDrain::new(client.clone(), "host").with_spared_pods(|_| true), String::new());
-    sparing.run("single-0", |status| last = status.to_string()).await?;
+    let sparing = NodeDrain::new(client.clone(), "host").with_spared_pods(|_| true);
+    let last = sparing.finish("single-0", |_| {}).await?.message;
     assert!(last.ends_with("these pods stay on the node: default/single"), "{last}");
     sparing.undo("single-0").await?;
 
     let pods = Api::<Pod>::default_namespaced(client.clone());
     pods.delete("single", &DeleteParams::default().grace_period(0)).await?;
-    drain.run("single-0", |_| {}).await?;
+    assert!(drain.finish("single-0", |_| {}).await?.is_drained());
     assert_eq!(cluster.out_of_service().await?, ["single-0"]);
     drain.undo("single-0").await?;
     cluster.assert_no_trace().await

@@ -1,13 +1,8 @@
 //! The drain of one node: filters, final outcomes, limits and precautions.
 
-#![expect(
-    deprecated,
-    reason = "released programs call `step` and `run`, which share each turn with `turn`"
-)]
-
 use hcp_nodepool::drain::is_bare;
 use hcp_nodepool::kube::{
-    DrainPhase, DrainReason, DrainStatus, Gate, GateError, NodeDrain, Precaution,
+    DrainOutcome, DrainPhase, DrainReason, Gate, GateError, NodeDrain, Precaution,
 };
 
 use super::*;
@@ -70,10 +65,14 @@ impl Site {
     }
 
     /// Takes a step in each of these minutes, and returns the last status.
-    async fn steps(&self, drain: &NodeDrain, minutes: std::ops::Range<i64>) -> Result<DrainStatus> {
+    async fn steps(
+        &self,
+        drain: &NodeDrain,
+        minutes: std::ops::Range<i64>,
+    ) -> Result<DrainOutcome> {
         let mut last = None;
         for minute in minutes {
-            last = Some(drain.step(&self.node, later(minute)).await?);
+            last = Some(drain.turn(&self.node, later(minute)).await?);
         }
         Ok(last.expect("a step"))
     }
@@ -90,6 +89,12 @@ impl Site {
     async fn is_cordoned(&self) -> Result<bool> {
         Ok(json!(self.cluster.nodes.get(&self.node).await?.spec)["unschedulable"] == true)
     }
+}
+
+fn is_draining(outcome: &DrainOutcome) -> bool {
+    use DrainReason::{PodsBlocked, PodsLeaving};
+    outcome.phase == DrainPhase::InProgress
+        && matches!(outcome.reason, Some(PodsLeaving | PodsBlocked))
 }
 
 fn has_image(pod: &Pod, image: &str) -> bool {
@@ -116,7 +121,7 @@ async fn drained_is_final_while_the_cordon_holds() -> Result {
     let server = SERVER.share().await?;
     let site = Site::new(&server.client, "final").await?;
     let drain = site.drain().with_protected_pods(is_bare);
-    assert!(matches!(site.steps(&drain, 0..2).await?, DrainStatus::Drained { .. }));
+    assert!(site.steps(&drain, 0..2).await?.is_drained());
     site.pods.create(&PostParams::default(), &typed(&pod_on(&site.node, "debug"))?).await?;
     for drain in [&drain, &site.drain()] {
         let status = site.steps(drain, 2..16).await?;
@@ -126,7 +131,7 @@ async fn drained_is_final_while_the_cordon_holds() -> Result {
     // Such a pod proves that somebody had lifted the cordon.
     site.run("db", json!({})).await?;
     let status = site.steps(&drain, 16..30).await?;
-    assert!(matches!(status, DrainStatus::Draining(_)) && site.is_cordoned().await?, "{status}");
+    assert!(is_draining(&status) && site.is_cordoned().await?, "{status}");
     drain.undo(&site.node).await?;
     site.cluster.assert_no_trace().await
 }
@@ -136,11 +141,11 @@ async fn a_late_protected_pod_with_a_budget_takes_drained_back() -> Result {
     let server = SERVER.share().await?;
     let site = Site::new(&server.client, "vault").await?;
     let drain = site.drain().with_protected_pods(is_bare);
-    assert!(matches!(site.steps(&drain, 0..2).await?, DrainStatus::Drained { .. }));
+    assert!(site.steps(&drain, 0..2).await?.is_drained());
     site.pods.create(&PostParams::default(), &typed(&pod_on(&site.node, "vault"))?).await?;
     site.block_all().await?;
     let status = site.steps(&drain, 2..16).await?;
-    assert!(!matches!(status, DrainStatus::Drained { .. }), "{status}");
+    assert!(status.again_after().is_some(), "{status}");
     assert!(site.is_cordoned().await? && site.evicted().await?.is_empty(), "{status}");
     Ok(())
 }
@@ -167,7 +172,7 @@ async fn an_old_record_does_not_count_for_the_cordon_of_a_person() -> Result {
             set_cordon("unknown", released.clone()).await?;
             assert!(site.drain().turn(&site.node, now()).await?.is_drained());
         }
-        assert!(matches!(site.steps(&site.drain(), 0..2).await?, DrainStatus::Drained { .. }));
+        assert!(site.steps(&site.drain(), 0..2).await?.is_drained());
         set_cordon("kubectl", json!({ "spec": { "unschedulable": null } })).await?;
         site.run("broker", json!({ "spec": { "tolerations": [{ "operator": "Exists" }] } }))
             .await?;
@@ -275,9 +280,9 @@ async fn a_step_reads_one_node() -> Result {
     site.run("web", json!({})).await?;
     let (client, requests) = recording(&server.client);
     let drain = NodeDrain::new(client, "host");
-    assert!(matches!(site.steps(&drain, 0..3).await?, DrainStatus::Draining(_)));
+    assert!(is_draining(&site.steps(&drain, 0..3).await?));
     site.end("web").await?;
-    assert!(matches!(site.steps(&drain, 3..4).await?, DrainStatus::Drained { .. }));
+    assert!(site.steps(&drain, 3..4).await?.is_drained());
     let requests = requests.lock().expect("no panic");
     let lists: Vec<_> =
         requests.iter().filter(|line| line.starts_with("GET /api/v1/nodes")).collect();
@@ -359,7 +364,7 @@ async fn a_gate_can_wait_for_the_cordon_and_cannot_delay_a_deadline() -> Result 
     let status = site.steps(&site.drain().with_gate(gate.clone()), 0..2).await?;
     assert!(status.to_string().contains("`Gate::only_after_drain` one that"), "{status}");
     let status = site.steps(&site.drain().with_gate(gate.only_after_drain()), 0..2).await?;
-    assert!(matches!(status, DrainStatus::Drained { .. }), "{status}");
+    assert!(status.is_drained(), "{status}");
     Ok(())
 }
 
@@ -402,7 +407,7 @@ async fn a_dead_node_is_never_given_back_and_can_be_drained_quickly() -> Result 
     site.run("db", json!({})).await?;
     site.block_all().await?;
     let status = site.steps(&site.drain().without(Precaution::RefuseHopeless), 0..1).await?;
-    assert_eq!(status, DrainStatus::Cordoned);
+    assert_eq!(status.message, "the node is cordoned");
     site.cluster.lose(&site.node).await?;
     site.cluster.set_status(&site.node, json!({ "volumesAttached": [{ "name": "disk" }] })).await?;
     let status = site.steps(&site.drain(), 0..14).await?;
@@ -463,7 +468,7 @@ async fn a_silent_gate_is_passed_only_if_its_server_waits_for_the_drained_node()
         let site = Site::new(&server.client, case).await?;
         site.run(evicted, json!({})).await?;
         let drain = site.drain().with_gate(gate.clone());
-        assert!(matches!(site.steps(&drain, 0..2).await?, DrainStatus::Draining(_)));
+        assert!(is_draining(&site.steps(&drain, 0..2).await?));
         site.end(evicted).await?;
         let mut pod = json!({
             "metadata": { "ownerReferences": owned_by("ReplicaSet", "monitor") },
@@ -488,23 +493,23 @@ async fn a_silent_gate_is_passed_only_if_its_server_waits_for_the_drained_node()
 }
 
 #[tokio::test]
-async fn the_released_sample_goes_on_with_a_pod_left_only_if_it_forces_the_end() -> Result {
+async fn a_drain_ends_with_a_pod_left_only_if_its_end_is_forced() -> Result {
     let server = SERVER.share().await?;
     let site = Site::new(&server.client, "sample").await?;
     let drain = site.drain();
     let waits = async || {
         let reported = tokio::sync::Notify::new();
-        let report = |status: &DrainStatus| {
-            if matches!(status, DrainStatus::Draining(_)) {
+        let report = |status: &DrainOutcome| {
+            if is_draining(status) {
                 reported.notify_one();
             }
         };
         tokio::select! {
-            ended = drain.run(&site.node, report) => panic!("the sample goes on: {ended:?}"),
+            ended = drain.finish(&site.node, report) => panic!("the drain has ended: {ended:?}"),
             () = reported.notified() => {}
         }
     };
-    drain.run(&site.node, |_| {}).await?;
+    assert!(drain.finish(&site.node, |_| {}).await?.is_drained());
     // A person uncordons the node instead of `undo`, and later begins a `kubectl drain`.
     site.run("slow", json!({})).await?;
     site.pods.delete("slow", &DeleteParams::default()).await?;
@@ -514,10 +519,9 @@ async fn the_released_sample_goes_on_with_a_pod_left_only_if_it_forces_the_end()
     site.run("db", json!({})).await?;
     site.block_all().await?;
     waits().await;
-    let mut last = String::new();
-    let forcing = site.drain().with_timeout(SignedDuration::from_secs(1));
-    forcing.run(&site.node, |status| last = status.to_string()).await?;
-    assert!(last.contains("with these pods left: sample/db"), "{last}");
+    let forcing = site.drain().with_force_after(Duration::from_secs(1));
+    let last = forcing.finish(&site.node, |_| {}).await?;
+    assert!(last.message.contains("with these pods left: sample/db"), "{last}");
     waits().await;
     Ok(())
 }

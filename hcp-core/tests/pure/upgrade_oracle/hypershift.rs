@@ -1,34 +1,30 @@
 //! `HyperShift`'s own answers about upgrades, word for word.
-//!
-//! Use these functions to predict what the operator will report. To decide about an upgrade, use
-//! [`Cluster::check_upgrade`](super::Cluster::check_upgrade), which also refuses what `HyperShift` silently accepts.
 
 use std::cmp::Ordering;
 
 use semver::Version;
 
-use crate::conditions::ConditionStatus;
-use crate::platform::{NetworkType, PlatformType};
-use crate::version::SkewPolicy;
+use hcp_core::conditions::ConditionStatus;
+use hcp_core::platform::{NetworkType, PlatformType};
+use hcp_core::version::SkewPolicy;
 
 /// The arguments of [`is_valid_release_version`].
 #[derive(Clone, Copy, Debug)]
-#[expect(clippy::exhaustive_structs, reason = "the argument list of HyperShift's function")]
-pub struct ReleaseArguments<'a> {
+pub(super) struct ReleaseArguments<'a> {
     /// The version that is asked for.
-    pub version: &'a Version,
+    pub(super) version: &'a Version,
     /// The running version. `None` during installation, and for a hosted cluster that already runs the image.
-    pub current: Option<&'a Version>,
+    pub(super) current: Option<&'a Version>,
     /// The operator's latest version for a hosted cluster, or the version of the hosted cluster for a node pool.
-    pub maximum: &'a Version,
+    pub(super) maximum: &'a Version,
     /// The oldest version that the operator supports on the platform.
-    pub minimum: &'a Version,
+    pub(super) minimum: &'a Version,
     /// The operator's latest version, which limits `maximum`.
-    pub latest: &'a Version,
+    pub(super) latest: &'a Version,
     /// The network provider.
-    pub network: &'a NetworkType,
+    pub(super) network: &'a NetworkType,
     /// The platform.
-    pub platform: &'a PlatformType,
+    pub(super) platform: &'a PlatformType,
 }
 
 /// Validates a release like the operator of mid-2026.
@@ -38,7 +34,7 @@ pub struct ReleaseArguments<'a> {
 /// # Errors
 ///
 /// Returns the operator's message.
-pub fn is_valid_release_version(arguments: &ReleaseArguments<'_>) -> Result<(), String> {
+pub(super) fn is_valid_release_version(arguments: &ReleaseArguments<'_>) -> Result<(), String> {
     let ReleaseArguments { version, current, network, platform, minimum, .. } = *arguments;
     let wanted = normalise(version)?;
     let limit = normalise(arguments.maximum)?;
@@ -74,7 +70,9 @@ pub fn is_valid_release_version(arguments: &ReleaseArguments<'_>) -> Result<(), 
 /// # Errors
 ///
 /// Returns the operator's message.
-pub fn is_valid_release_version_4_15(arguments: &ReleaseArguments<'_>) -> Result<(), String> {
+pub(super) fn is_valid_release_version_4_15(
+    arguments: &ReleaseArguments<'_>,
+) -> Result<(), String> {
     let ReleaseArguments { version, current, maximum, minimum, network, platform, latest } =
         *arguments;
     if version.cmp_precedence(&Version::new(4, 8, 0)).is_lt() {
@@ -163,20 +161,19 @@ fn trimmed(version: &Version) -> String {
 
 /// The arguments of [`is_upgrading`].
 #[derive(Clone, Copy, Debug)]
-#[expect(clippy::exhaustive_structs, reason = "the inputs of HyperShift's function")]
-pub struct UpgradingArguments<'a> {
+pub(super) struct UpgradingArguments<'a> {
     /// The image of `spec.controlPlaneRelease`, or else of `spec.release`.
-    pub image: &'a str,
+    pub(super) image: &'a str,
     /// The version of that image.
-    pub version: &'a str,
+    pub(super) version: &'a str,
     /// Image and version of `status.version.desired`.
-    pub desired: Option<(&'a str, &'a str)>,
+    pub(super) desired: Option<(&'a str, &'a str)>,
     /// Status, reason and message of the condition `ClusterVersionUpgradeable`.
-    pub upgradeable: Option<(ConditionStatus, &'a str, &'a str)>,
+    pub(super) upgradeable: Option<(ConditionStatus, &'a str, &'a str)>,
     /// The annotation `force-upgrade-to`.
-    pub force_upgrade_to: Option<&'a str>,
+    pub(super) force_upgrade_to: Option<&'a str>,
     /// `true` if `spec.controlPlaneRelease` is set.
-    pub control_plane_release: bool,
+    pub(super) control_plane_release: bool,
 }
 
 /// Returns `None` if the operator sees no upgrade, or else the message that the operator puts into the condition `Progressing`.
@@ -188,7 +185,9 @@ pub struct UpgradingArguments<'a> {
 /// # Errors
 ///
 /// Returns the operator's message. The operator then stops to reconcile the cluster, and only logs the message.
-pub fn is_upgrading(arguments: &UpgradingArguments<'_>) -> Result<Option<&'static str>, String> {
+pub(super) fn is_upgrading(
+    arguments: &UpgradingArguments<'_>,
+) -> Result<Option<&'static str>, String> {
     let changed = arguments.desired.filter(|(image, _)| *image != arguments.image);
     let Some((_, desired)) = changed else { return Ok(None) };
     let Some((status, reason, message)) = arguments.upgradeable else { return Ok(Some("")) };
@@ -230,13 +229,7 @@ pub fn is_upgrading(arguments: &UpgradingArguments<'_>) -> Result<Option<&'stati
 /// # Errors
 ///
 /// Returns the operator's message.
-#[deprecated(
-    since = "0.1.1",
-    note = "accepts every pair with `SkewPolicy::Kubernetes`; use `version::check_skew`, or \
-            `SkewPolicy::allows` for the limit of an operator"
-)]
-#[doc(hidden)]
-pub fn validate_version_skew(
+pub(super) fn validate_version_skew(
     policy: SkewPolicy,
     hosted_cluster: &Version,
     node_pool: &Version,
@@ -245,6 +238,7 @@ pub fn validate_version_skew(
         SkewPolicy::Kubernetes => return Ok(()),
         SkewPolicy::OddEven => (hosted_cluster.clone(), node_pool.clone()),
         SkewPolicy::NMinus3 => (normalise(hosted_cluster)?, normalise(node_pool)?),
+        _ => unreachable!("no operator has the policy {policy:?}"),
     };
     if pool.cmp_precedence(&cluster).is_gt() {
         return Err(format!(
