@@ -1,5 +1,7 @@
 //! A seeded model of chains: overlapping recorders, merges, and damage of any kind.
 
+mod errors;
+
 use std::collections::BTreeMap;
 use std::path::Path as FilePath;
 use std::time::Duration;
