@@ -16,6 +16,7 @@ use crate::diagnosis::{ClusterState, Diagnosis, DiagnosisPolicy, MemberDiagnosis
 use crate::health::{Observation, ProcessObservation};
 #[cfg(feature = "metrics")]
 use crate::metrics::ClusterMetrics;
+use crate::recovery::RecoveryError;
 use crate::recovery::{
     Action, ApiError, ClusterApi, ControlAction, ControlError, Depth, Executor, MemberControl,
     Plan, Progress, Replaceable, Turn,
@@ -404,6 +405,10 @@ impl Board {
 
 fn report_of(Turn { observation, diagnosis, plan, problem, .. }: Turn) -> Report {
     let problem = problem.map(|problem| {
+        // Each renewal moves the end of the lock, and an unchanged problem must keep its text.
+        if let RecoveryError::AnotherActs { replica, .. } = &problem {
+            return format!("another replica of this program, {replica}, holds the repair lock");
+        }
         let cause = std::error::Error::source(&problem).map(|cause| format!(": {cause}"));
         format!("{problem}{}", cause.unwrap_or_default())
     });

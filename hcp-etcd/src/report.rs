@@ -15,6 +15,7 @@ pub struct Report {
     /// The plan. A monitor that repairs the cluster is carrying it out, unless there is a problem.
     pub plan: Plan,
     /// The reason why the monitor cannot do its work, for instance "snapshot directory /backup: …".
+    /// The text stays the same while the problem does.
     pub problem: Option<String>,
 }
 

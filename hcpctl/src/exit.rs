@@ -179,7 +179,10 @@ fn kind_of(error: &Error) -> Finding {
     }
     let runbook = stopped.map(|stopped| &stopped.error);
     match (runbook, error.downcast_ref()) {
-        (Some(RunbookError::Refused(_) | RunbookError::Taken { .. }), _)
+        (
+            Some(RunbookError::Refused | RunbookError::BadArgument(_) | RunbookError::Taken { .. }),
+            _,
+        )
         | (_, Some(PauseError::Refused(_))) => Finding::Refusal,
         _ => Finding::Failure,
     }

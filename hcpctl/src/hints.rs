@@ -44,7 +44,7 @@ pub(crate) fn hint_after(error: &RunbookError, actions: &[NextAction]) -> &'stat
             error above, repeating it does not help: do what the error says";
     }
     // The same command gets the same refusal, and only the remedy knows which way is still open.
-    if matches!(error, RunbookError::Refused(_)) {
+    if matches!(error, RunbookError::Refused) {
         return "Do what the error above says. Then repeat this command, unless that error names \
             another way to continue";
     }
@@ -397,15 +397,15 @@ mod tests {
 
     #[test]
     fn a_refusal_is_not_followed_by_other_advice() {
-        let refusal = RunbookError::Refused("finish the undo".to_owned());
+        let refusal = RunbookError::Refused;
         assert!(hint_after(&refusal, &[]).starts_with("Do what the error above says"));
-        let stuck = RunbookError::Stuck { step: "start etcd", missing: String::new() };
+        let stuck = RunbookError::Stuck { step: "start etcd" };
         assert!(hint_after(&stuck, &[]).starts_with("To resume"));
     }
 
     #[test]
     fn a_wrong_backup_does_not_hide_the_way_to_resume() {
-        let refusal = RunbookError::Refused("the store has no such backup".to_owned());
+        let refusal = RunbookError::Refused;
         assert!(hint_after(&refusal, &[NextAction::NameBackup]).starts_with("To resume"));
     }
 }

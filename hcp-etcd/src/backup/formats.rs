@@ -9,8 +9,8 @@ pub(super) mod choice;
 pub(super) mod clock_watch;
 pub(super) mod codec;
 pub(super) mod copies;
-pub(super) mod distrust;
 pub(super) mod error;
+pub(super) mod failure;
 pub(super) mod findings;
 pub(super) mod imported;
 #[cfg(any(feature = "age", feature = "signatures"))]

@@ -84,6 +84,7 @@ pub use formats::attachment::Attachment;
 pub use formats::changes::{ChangeKind, Changes, RecordedChange};
 pub use formats::choice::DataChoice;
 pub use formats::error::BackupError;
+pub use formats::failure::{Distrust, StoreFailure};
 pub use formats::findings::{Checked, StoreTrial, Unchecked};
 pub use formats::imported::{Archive, ImportOptions, ImportProblem, Imported, ImportedKind};
 #[cfg(feature = "age")]

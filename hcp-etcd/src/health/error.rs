@@ -5,8 +5,6 @@ use std::fmt;
 use hcp_core::redact;
 use serde::{Deserialize, Serialize};
 
-const ISOLATED: &str = "no other member is connected to it";
-
 /// The failure of a call to a member.
 #[non_exhaustive]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -15,6 +13,9 @@ pub struct ProbeError {
     pub kind: ProbeErrorKind,
     /// The message of the transport or the server, for people. It never contains key material.
     pub message: String,
+    /// `true` if the member's peers cannot reach it either. A saved diagnosis has that as its evidence.
+    #[serde(skip)]
+    pub(crate) is_isolated: bool,
 }
 
 /// A kind of failure. Each kind needs a different remedy.
@@ -79,17 +80,14 @@ impl ProbeError {
     /// Creates an error with the message of the transport or the server, without its secrets.
     #[must_use]
     pub fn new(kind: ProbeErrorKind, message: impl Into<String>) -> Self {
-        Self { kind, message: redact::text(&message.into()).into_owned() }
+        Self { kind, message: redact::text(&message.into()).into_owned(), is_isolated: false }
     }
 
     /// Creates the error of a member that its peers cannot reach, and that we cannot ask for this reason.
     #[cfg(feature = "grpc")]
     pub(crate) fn isolated(why: &str) -> Self {
-        Self::new(ProbeErrorKind::Unreachable, format!("{ISOLATED}; {why}"))
-    }
-
-    pub(crate) fn is_isolated(&self) -> bool {
-        self.kind == ProbeErrorKind::Unreachable && self.message.starts_with(ISOLATED)
+        let message = format!("no other member is connected to it; {why}");
+        Self { is_isolated: true, ..Self::new(ProbeErrorKind::Unreachable, message) }
     }
 
     /// Returns the remedy.
@@ -126,7 +124,7 @@ impl ProbeError {
                 "client certificate refused as expired",
                 "renew the client certificate, and check the clock",
             ),
-            _ if self.is_isolated() => ("unreachable", "read its log"),
+            _ if self.is_isolated => ("unreachable", "read its log"),
             kind => (kind.words(), kind.remedy()),
         }
     }

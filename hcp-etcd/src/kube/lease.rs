@@ -125,15 +125,15 @@ fn failed(name: &str, error: &kube::Error) -> LogbookError {
         // Another replica has changed or created the Lease.
         kube::Error::Api(status) if status.code == 409 => LogbookError::Conflict,
         kube::Error::Api(status) if is_transient_request(error) => {
-            LogbookError::unavailable(format_args!("Lease {name}: {}", one_line(&status.message)))
+            LogbookError::Unavailable(format!("Lease {name}: {}", one_line(&status.message)))
         }
         _ if is_transient_request(error) => {
-            LogbookError::unavailable(format_args!("Lease {name}: {error}"))
+            LogbookError::Unavailable(format!("Lease {name}: {error}"))
         }
         kube::Error::Api(status) => {
             let answer = one_line(&status.message);
             if status.code == 403 {
-                LogbookError::Failed(format!("Lease {name}: {answer}{}", LogbookError::FORBIDDEN))
+                LogbookError::Forbidden(format!("Lease {name}: {answer}"))
             } else {
                 LogbookError::Failed(format!("Lease {name}: {answer}; {}", api_remedy(error)))
             }

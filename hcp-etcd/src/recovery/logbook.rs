@@ -61,6 +61,8 @@ pub trait LogbookStore: fmt::Debug + Send + Sync {
     fn save<'a>(&'a self, logbook: &'a Logbook) -> BoxFuture<'a, Result<String, LogbookError>>;
 }
 
+const UNUSABLE: &str = "the repair logbook (the stored repair history and lock) cannot be used";
+
 /// An error of a logbook's store.
 #[non_exhaustive]
 #[derive(Debug, Clone, thiserror::Error)]
@@ -72,45 +74,28 @@ pub enum LogbookError {
          the logbook again by itself"
     )]
     Conflict,
-    /// The store failed.
-    #[error("the repair logbook (the stored repair history and lock) cannot be used: {0}")]
+    /// The store is down or overloaded.
+    #[error("{UNUSABLE}: {0}; check the store, and try again")]
+    Unavailable(String),
+    /// A permission for the store is missing.
+    #[error("{UNUSABLE}: {0}; check the permissions")]
+    Forbidden(String),
+    /// The store has failed, and a retry cannot help.
+    #[error("{UNUSABLE}: {0}")]
     Failed(String),
 }
 
 impl LogbookError {
-    /// The end of the text for a missing permission. `Failed` has no other place for it.
-    pub(crate) const FORBIDDEN: &str = "; check the permissions";
-
-    /// The end of the text for a store that may work again soon.
-    const UNAVAILABLE: &str = "; check the store, and try again";
-
-    /// Creates the error of a store that is down or overloaded.
-    pub(crate) fn unavailable(problem: impl fmt::Display) -> Self {
-        Self::Failed(format!("{problem}{}", Self::UNAVAILABLE))
-    }
-
     /// Returns `true` if the change can succeed later, after the logbook is read again.
     #[must_use]
     pub const fn is_retryable(&self) -> bool {
-        match self {
-            Self::Conflict => true,
-            Self::Failed(text) => ends_with(text.as_bytes(), Self::UNAVAILABLE.as_bytes()),
-        }
+        matches!(self, Self::Conflict | Self::Unavailable(_))
     }
 
     /// Returns `true` if a permission is missing.
     #[must_use]
-    pub fn is_forbidden(&self) -> bool {
-        matches!(self, Self::Failed(text) if text.ends_with(Self::FORBIDDEN))
-    }
-}
-
-/// Does the same as `<[u8]>::ends_with`, which is not `const`.
-const fn ends_with(text: &[u8], end: &[u8]) -> bool {
-    match (text, end) {
-        (_, []) => true,
-        ([text @ .., last], [end @ .., expected]) => *last == *expected && ends_with(text, end),
-        ([], _) => false,
+    pub const fn is_forbidden(&self) -> bool {
+        matches!(self, Self::Forbidden(_))
     }
 }
 
@@ -167,7 +152,7 @@ pub(super) async fn in_time<T>(
             "its store (on Kubernetes, a Lease in the API server; elsewhere, usually a directory) \
              did not answer within {PATIENCE:?}"
         );
-        Err(LogbookError::unavailable(problem))
+        Err(LogbookError::Unavailable(problem))
     })
 }
 

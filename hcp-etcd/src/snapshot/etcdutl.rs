@@ -7,7 +7,7 @@ use std::process::{Command, Output, Stdio};
 
 use crate::version::parse;
 
-use super::restore_error::{NO_ETCDUTL, RestoreError};
+use super::restore_error::RestoreError;
 use super::restore_member::RestoreMember;
 
 /// The default for the path of the program.
@@ -89,7 +89,13 @@ impl Etcdutl {
             command.process_group(group);
         }
         let output = command.args(args).stdin(Stdio::null()).output();
-        let output = output.map_err(|error| self.error(format!("{error}; {NO_ETCDUTL}")))?;
+        let output = output.map_err(|error| RestoreError::Etcdutl {
+            path: self.path.clone(),
+            problem: format!(
+                "{error}; install the etcdutl of your etcd's version, or give its path"
+            ),
+            is_missing: true,
+        })?;
         if output.status.success() {
             return Ok(output);
         }
@@ -99,7 +105,7 @@ impl Etcdutl {
     }
 
     fn error(&self, problem: String) -> RestoreError {
-        RestoreError::Etcdutl { path: self.path.clone(), problem }
+        RestoreError::Etcdutl { path: self.path.clone(), problem, is_missing: false }
     }
 }
 

@@ -7,9 +7,6 @@ use super::error::SnapshotError;
 use crate::topology::{MemberName, TopologyError};
 use crate::transient::is_transient_io;
 
-/// The end of the problem of an `etcdutl` that cannot be started.
-pub(super) const NO_ETCDUTL: &str = "install the etcdutl of your etcd's version, or give its path";
-
 /// An error of a restore. The message contains the remedy.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
@@ -47,6 +44,8 @@ pub enum RestoreError {
         path: PathBuf,
         /// The problem and the remedy.
         problem: String,
+        /// `true` if the program cannot be started.
+        is_missing: bool,
     },
     /// A member is still running.
     #[error("etcd runs on the data directory {}; stop all members, and restore again", .data_dir.display())]
@@ -134,8 +133,8 @@ impl RestoreError {
 
     /// Returns `true` if the program `etcdutl` cannot be started.
     #[must_use]
-    pub fn needs_programs(&self) -> bool {
-        matches!(self, Self::Etcdutl { problem, .. } if problem.ends_with(NO_ETCDUTL))
+    pub const fn needs_programs(&self) -> bool {
+        matches!(self, Self::Etcdutl { is_missing: true, .. })
     }
 }
 

@@ -179,7 +179,13 @@ fn an_error_is_retryable_if_waiting_is_the_remedy() {
         assert_eq!(NextAction::of_error(&error).contains(&NextAction::Wait), is_retryable);
     }
     let reason = "connection refused".to_owned();
-    let store = BackupError::Store { action: "write", object: "a.db".to_owned(), reason };
+    let store = BackupError::Store {
+        kind: hcp::etcd::backup::StoreFailure::Transient,
+        action: "write",
+        object: "a.db".to_owned(),
+        reason,
+        remedy: "",
+    };
     for (cause, is_retryable) in [(store, true), (BackupError::Config(String::new()), false)] {
         let error = UpgradeError::Backup { cluster: "clusters/a".to_owned(), cause: cause.into() };
         assert_eq!(error.is_retryable(), is_retryable, "{error:?}");

@@ -145,9 +145,16 @@ fn plan_text(readiness: &Readiness) -> String {
         }
     }
     let text = with_hints(format!("{readiness:#}"), &actions);
-    let flags = OF_ONE.map(|name| name.replace('_', "-"));
-    match flags.iter().find(|flag| text.contains(&format!("add --{flag}"))) {
-        Some(flag) => format!(
+    let flags = [
+        (NextAction::NameMoment, "at"),
+        (NextAction::ChooseLastGood, "at"),
+        (NextAction::NameBackup, "backup"),
+        (NextAction::LeaveSilentNodes, "leave-silent-nodes"),
+        (NextAction::NameRecoveredRelease, "release"),
+        (NextAction::Undo, "undo"),
+    ];
+    match flags.iter().find(|(action, _)| actions.contains(action)) {
+        Some((_, flag)) => format!(
             "{text}\n  hint: --{flag} works only for a single cluster; name one cluster in place of --all"
         ),
         None => text,

@@ -5,7 +5,6 @@ use std::io::{self, Read, Write};
 
 use serde::{Deserialize, Serialize};
 
-use super::error::NO_RECIPIENTS;
 #[cfg(feature = "age")]
 use super::keys::{Identities, Recipients};
 use super::pipe::{copy, copy_with_crc};
@@ -40,19 +39,7 @@ impl Codec {
     /// Fails if attachments cannot be encrypted.
     pub(in crate::backup) fn for_attachments(&self) -> Result<Encoding, BackupError> {
         let encoding = Encoding { zstd: false, age_recipients: self.public_keys() };
-        let remedy = if cfg!(feature = "age") {
-            "an attachment is the file beside the etcd snapshot that holds the cluster's \
-            Kubernetes objects and secrets, so configure age recipients (public keys) for this \
-            backup store"
-        } else {
-            "build this program with the feature `age`, and configure age recipients (public keys) \
-             for this backup store"
-        };
-        if encoding.is_encrypted() {
-            Ok(encoding)
-        } else {
-            Err(BackupError::Config(format!("{NO_RECIPIENTS}; {remedy}")))
-        }
+        if encoding.is_encrypted() { Ok(encoding) } else { Err(BackupError::NoRecipients) }
     }
 
     pub(in crate::backup) fn public_keys(&self) -> Vec<String> {

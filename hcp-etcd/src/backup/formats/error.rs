@@ -5,57 +5,64 @@ use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
 
-use crate::health::names_missing_permission;
 use crate::recovery::{ApiError, ApiErrorKind};
 use crate::snapshot::RestoreError;
 use crate::transient;
 
 use super::ancestry::MassDeletion;
-use super::distrust::{can_pass, is_shut_out};
+use super::failure::{Distrust, StoreFailure};
 use super::imported::ImportProblem;
 use super::listing::{Flaw, Flawed};
 use super::loss::Loss;
+use super::orphan::OrphanSnapshot;
 use super::protection::MissingProtection;
 use super::refusal::RestoreRefusal;
-
-// `BackupError::Store` cannot get another field, so the end of its reason has the kind of failure.
-pub(in crate::backup) const DENIED: &str = " (access denied)";
-pub(in crate::backup) const LASTING: &str = " (a retry cannot help)";
-pub(in crate::backup) const LOCKED: &str = " (locked by a retention policy)";
-pub(in crate::backup) const UNSUPPORTED: &str = " (not supported by the server)";
-/// The reason why a listed segment cannot be read.
-pub(in crate::backup) const MERGED: &str =
-    "the file is gone, probably because the continuous backup has merged it with other files";
-/// The beginning of the problem of a store that cannot encrypt an attachment.
-pub(in crate::backup) const NO_RECIPIENTS: &str = "attachments are stored only encrypted";
-/// The beginning of the problem of a store that would refuse its own backup.
-pub(in crate::backup) const NO_SIGNING_KEY: &str = "a new backup would have no trusted signature";
-/// The end of the problem of a drill that cannot start etcd.
-pub(in crate::backup) const NO_ETCD: &str = "install etcd, or name the directory of its programs";
-/// The prefix of the problem text for a damaged record file. Using another backup does not help.
-pub(in crate::backup) const BOOKKEEPING: &str = "(a bookkeeping file without backup data)";
 
 /// An error of a backup, a restore or a drill.
 #[non_exhaustive]
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
-    /// A setting or an argument does not allow the operation. See also
-    /// [`needs_recipients`](Self::needs_recipients).
+    /// A setting or an argument does not allow the operation.
     #[error("the backup or restore operation cannot proceed: {0}")]
     Config(String),
+    /// An attachment needs encryption, and the store has no public keys.
+    #[error(
+        "the backup or restore operation cannot proceed: attachments are stored only encrypted; {}",
+        if cfg!(feature = "age") {
+            "an attachment is the file beside the etcd snapshot that holds the cluster's Kubernetes \
+             objects and secrets, so configure age recipients (public keys) for this backup store"
+        } else {
+            "build this program with the feature `age`, and configure age recipients (public keys) \
+             for this backup store"
+        }
+    )]
+    NoRecipients,
+    /// The store has trusted keys, and would refuse its own backup.
+    #[error(
+        "the backup or restore operation cannot proceed: a new backup would have no trusted \
+         signature; configure a signing key (minisign private key) whose public key is among the \
+         trusted keys of this backup store"
+    )]
+    NoSigningKey,
     /// The store refused a request, or did not answer.
-    #[error("cannot {action} {object}: {reason}; {}", store_remedy(action, reason))]
+    #[error("cannot {action} {object}: {reason}{}; {remedy}", kind.words())]
     Store {
+        /// The kind of failure.
+        kind: StoreFailure,
         /// The request, as a verb.
         action: &'static str,
         /// The object in the store.
         object: String,
         /// The answer.
         reason: String,
+        /// The next step.
+        remedy: &'static str,
     },
     /// No member can be trusted to hold the right data.
     #[error("{cluster} was not backed up: {reason}")]
     Untrusted {
+        /// The kind of failure.
+        kind: Distrust,
         /// The cluster.
         cluster: String,
         /// The problem, and the remedy.
@@ -65,12 +72,14 @@ pub enum BackupError {
     #[error(transparent)]
     Snapshot(#[from] ApiError),
     /// An object differs from what was written.
-    #[error("{object} {problem}{}", damage_remedy(object, problem))]
+    #[error("{object} {problem}{}", remedy.map(|it| format!("; {it}")).unwrap_or_default())]
     Damaged {
         /// The object.
         object: String,
         /// The difference.
         problem: String,
+        /// The next step, if there is one.
+        remedy: Option<&'static str>,
     },
     /// A manifest cannot be used.
     #[error(
@@ -104,6 +113,8 @@ pub enum BackupError {
         backup: String,
         /// The problem, and the remedy.
         problem: String,
+        /// `true` if the program `etcd` cannot be started.
+        lacks_etcd: bool,
     },
     /// A file of this machine cannot be used.
     #[error("cannot use {}; check that its directory exists, can be written, and has space", path.display())]
@@ -184,12 +195,32 @@ pub enum BackupError {
         /// `true` if it has no signature at all.
         is_missing: bool,
     },
+    /// The store has no complete backup under this name.
+    #[error("{}", no_backups(cluster, orphan.as_deref()))]
+    #[non_exhaustive]
+    NoBackups {
+        /// The name in the store.
+        cluster: String,
+        /// A snapshot without a manifest, if there is one.
+        orphan: Option<Box<OrphanSnapshot>>,
+    },
+    /// No backup has this id.
+    #[error("the backup store has no backup {id:?} of {cluster}; list its backups")]
+    #[non_exhaustive]
+    NoSuchBackup {
+        /// The name in the store.
+        cluster: String,
+        /// The id.
+        id: String,
+    },
     /// A moment cannot be folded.
     #[error("{problem}{}{}", nearest(*proved_before, *proved_after), last_good.map(|it| format!("; the last good revision is {it}")).unwrap_or_default())]
     #[non_exhaustive]
     NotRecorded {
         /// The gap or the damage.
         problem: String,
+        /// `true` if the recording has yet to reach the moment. Only then can a retry help.
+        is_pending: bool,
         /// The newest revision before it that can be folded.
         last_good: Option<u64>,
         /// For a time: the nearest earlier one whose revision is proved.
@@ -280,39 +311,10 @@ impl From<RestoreRefusal> for BackupError {
     }
 }
 
-fn store_remedy(action: &str, reason: &str) -> &'static str {
-    if reason == MERGED {
-        "try again"
-    } else if reason.ends_with(LOCKED) {
-        "keep backups and recorded changes for longer than the bucket locks them, or shorten its \
-         retention policy"
-    } else if reason.ends_with(UNSUPPORTED) {
-        "omit the setting that needs this, such as a KMS key, or configure the server for it"
-    } else if reason.ends_with(DENIED) && reason.contains("LocalFileSystem") {
-        "check the owner and mode of the backup store's directory"
-    } else if reason.ends_with(LASTING) && reason.contains("(os error ") {
-        "check that the backup store's directory exists and is mounted"
-    } else if reason.ends_with(DENIED) {
-        "check that your credentials for the backup store are valid, and have permission for this \
-         request"
-    } else if reason.ends_with(LASTING) {
-        "check the backup store's address, bucket, region, credentials and CA certificate"
-    } else if action == "write" {
-        "check that the backup store can be reached, and has free space"
-    } else {
-        "check that the backup store is running and can be reached"
-    }
-}
-
-fn damage_remedy(object: &str, problem: &str) -> &'static str {
-    // A second clause is the problem's own next step.
-    if problem.starts_with(BOOKKEEPING) || problem.contains("; ") {
-        ""
-    } else if object.ends_with(".segments") {
-        "; the two numbers in the file's name are its first and last etcd revision: restore an \
-         earlier revision, or a backup with a later one"
-    } else {
-        "; use another backup, or take a new one"
+fn no_backups(cluster: &str, orphan: Option<&OrphanSnapshot>) -> String {
+    match orphan {
+        Some(orphan) => format!("the store has no complete backup of {cluster}: {orphan}"),
+        None => format!("the store has no backup of {cluster}; check the name and the store"),
     }
 }
 
@@ -333,25 +335,42 @@ impl BackupError {
     /// Returns the text without the remedy for damage, for a log line that says what happens next.
     pub(in crate::backup) fn without_damage_remedy(&self) -> String {
         match self {
-            Self::Damaged { object, problem } => format!("{object} {problem}"),
+            Self::Damaged { object, problem, .. } => format!("{object} {problem}"),
             other => other.to_string(),
         }
     }
 
+    /// Replaces the usual remedy for damage, or for a failure of the store.
+    pub(in crate::backup) const fn with_remedy(mut self, own: &'static str) -> Self {
+        match &mut self {
+            Self::Store { remedy, .. } => *remedy = own,
+            Self::Damaged { remedy, .. } => *remedy = Some(own),
+            _ => {}
+        }
+        self
+    }
+
+    /// Says whether the recording may still reach a moment that is not recorded.
+    pub(in crate::backup) const fn pending(mut self, may_arrive: bool) -> Self {
+        if let Self::NotRecorded { is_pending, .. } = &mut self {
+            *is_pending = may_arrive;
+        }
+        self
+    }
+
     /// Returns `true` if a bucket lets nobody replace or delete an object until it is old enough.
-    pub(in crate::backup) fn is_locked(&self) -> bool {
-        matches!(self, Self::Store { reason, .. } if reason.ends_with(LOCKED))
+    pub(in crate::backup) const fn is_locked(&self) -> bool {
+        matches!(self, Self::Store { kind: StoreFailure::Locked, .. })
     }
 
     /// Returns `true` if the same call can succeed later.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         match self {
-            Self::Store { reason, .. } => {
-                ![DENIED, LASTING, LOCKED, UNSUPPORTED].iter().any(|kind| reason.ends_with(kind))
-            }
+            Self::Store { kind, .. } => *kind == StoreFailure::Transient,
+            Self::NotRecorded { is_pending, .. } => *is_pending,
             Self::Snapshot(error) => error.kind != ApiErrorKind::Fatal && !error.is_forbidden(),
-            Self::Untrusted { reason, .. } => can_pass(reason),
+            Self::Untrusted { kind, .. } => *kind == Distrust::Transient,
             Self::Restore(error) => error.is_retryable(),
             Self::StoreGone { .. } => true,
             Self::File { source, .. }
@@ -371,7 +390,10 @@ impl BackupError {
             | Self::MassDeletion(_)
             | Self::Refused(_)
             | Self::Signature { .. }
-            | Self::NotRecorded { .. }
+            | Self::NoRecipients
+            | Self::NoSigningKey
+            | Self::NoBackups { .. }
+            | Self::NoSuchBackup { .. }
             | Self::OtherHistory { .. }
             | Self::RepeatedTime { .. }
             | Self::TwoClusters { .. }
@@ -387,9 +409,13 @@ impl BackupError {
     #[must_use]
     pub fn is_fatal(&self) -> bool {
         match self {
-            Self::Config(_) | Self::Unprotected(_) | Self::NameInUse { .. } => true,
+            Self::Config(_)
+            | Self::NoRecipients
+            | Self::NoSigningKey
+            | Self::Unprotected(_)
+            | Self::NameInUse { .. }
+            | Self::Untrusted { kind: Distrust::ShutOut, .. } => true,
             Self::Store { .. } => !self.is_retryable() && !self.is_locked(),
-            Self::Untrusted { reason, .. } => is_shut_out(reason),
             Self::File { source, .. } => matches!(
                 source.kind(),
                 io::ErrorKind::PermissionDenied
@@ -404,7 +430,7 @@ impl BackupError {
     /// it some with `BackupStore::with_recipients`.
     #[must_use]
     pub fn needs_recipients(&self) -> bool {
-        matches!(self, Self::Config(problem) if problem.starts_with(NO_RECIPIENTS))
+        matches!(self, Self::NoRecipients)
             || matches!(self, Self::Unprotected(missing) if missing != &[MissingProtection::Signature])
     }
 
@@ -412,16 +438,16 @@ impl BackupError {
     /// signed, or it has trusted keys.
     #[must_use]
     pub fn needs_signing_key(&self) -> bool {
-        matches!(self, Self::Config(problem) if problem.starts_with(NO_SIGNING_KEY))
+        matches!(self, Self::NoSigningKey)
             || matches!(self, Self::Unprotected(missing) if missing.contains(&MissingProtection::Signature))
     }
 
     /// Returns `true` if `etcd` or `etcdutl` cannot be started. Name their directory with
     /// [`BackupStore::with_programs`](crate::backup::BackupStore::with_programs).
     #[must_use]
-    pub fn needs_programs(&self) -> bool {
+    pub const fn needs_programs(&self) -> bool {
         match self {
-            Self::Drill { problem, .. } => problem.ends_with(NO_ETCD),
+            Self::Drill { lacks_etcd, .. } => *lacks_etcd,
             Self::Restore(error) => error.needs_programs(),
             _ => false,
         }
@@ -431,9 +457,9 @@ impl BackupError {
     #[must_use]
     pub fn is_forbidden(&self) -> bool {
         match self {
-            Self::Store { reason, .. } => reason.ends_with(DENIED),
+            Self::Store { kind, .. } => *kind == StoreFailure::Denied,
             Self::Snapshot(error) => error.is_forbidden(),
-            Self::Untrusted { reason, .. } => names_missing_permission(reason),
+            Self::Untrusted { kind, .. } => *kind == Distrust::Forbidden,
             Self::File { source, .. } | Self::Output { source, .. } => {
                 source.kind() == io::ErrorKind::PermissionDenied
             }
@@ -482,7 +508,13 @@ pub(in crate::backup) fn not_recorded(
     last_good: Option<u64>,
 ) -> BackupError {
     let problem = problem.into();
-    BackupError::NotRecorded { problem, last_good, proved_before: None, proved_after: None }
+    BackupError::NotRecorded {
+        problem,
+        is_pending: false,
+        last_good,
+        proved_before: None,
+        proved_after: None,
+    }
 }
 
 pub(in crate::backup) fn unusable_file(path: &Path) -> impl Fn(io::Error) -> BackupError + use<> {
@@ -490,8 +522,22 @@ pub(in crate::backup) fn unusable_file(path: &Path) -> impl Fn(io::Error) -> Bac
     move |source| BackupError::File { path: path.clone(), source }
 }
 
-pub(in crate::backup) fn damaged(path: &object_store::path::Path, problem: &str) -> BackupError {
-    BackupError::Damaged { object: path.to_string(), problem: problem.to_owned() }
+/// Creates the error for a damaged backup or segment.
+pub(in crate::backup) fn damaged(object: &dyn ToString, problem: impl Into<String>) -> BackupError {
+    let object = object.to_string();
+    let remedy = if object.ends_with(".segments") {
+        "the two numbers in the file's name are its first and last etcd revision: restore an \
+         earlier revision, or a backup with a later one"
+    } else {
+        "use another backup, or take a new one"
+    };
+    BackupError::Damaged { object, problem: problem.into(), remedy: Some(remedy) }
+}
+
+/// Creates the error for a damaged record, which no other backup can replace.
+pub(in crate::backup) fn damaged_record(object: &dyn ToString, problem: &str) -> BackupError {
+    let problem = format!("(a bookkeeping file without backup data) {problem}");
+    BackupError::Damaged { object: object.to_string(), problem, remedy: None }
 }
 
 #[cfg(test)]
@@ -500,15 +546,16 @@ mod tests {
 
     #[test]
     fn the_remedy_fits_the_kind_of_the_damaged_file() {
-        let record = format!("{BOOKKEEPING} is damaged");
-        for (file, problem, end) in [
-            ("main/a.db", "is truncated", "use another backup, or take a new one"),
-            ("main/a.db", "is missing; try again", "is missing; try again"),
-            ("main/changes/a/1-2-a.segments", "is truncated", "a backup with a later one"),
-            ("main/changes/a/proof", &record, "is damaged"),
+        for (error, end) in [
+            (damaged(&"main/a.db", "is truncated"), "use another backup, or take a new one"),
+            (damaged(&"main/a.db", "is missing").with_remedy("try again"), "is missing; try again"),
+            (
+                damaged(&"main/changes/a/1-2-a.segments", "is truncated"),
+                "a backup with a later one",
+            ),
+            (damaged_record(&"main/changes/a/proof", "is damaged"), "is damaged"),
         ] {
-            let message = damaged(&file.into(), problem).to_string();
-            assert!(message.ends_with(end), "{message}");
+            assert!(error.to_string().ends_with(end), "{error}");
         }
     }
 }

@@ -6,6 +6,7 @@ use hyper::body::Bytes;
 use object_store::path::Path;
 use tokio::sync::mpsc::{Receiver, Sender, channel};
 
+use super::error::damaged;
 use crate::snapshot::{Hasher, Sha256Digest};
 
 use crate::backup::BackupError;
@@ -69,7 +70,7 @@ impl Tally {
             "has {} bytes with SHA-256 {found}, but should have {size} bytes with SHA-256 {sha256}",
             self.size
         );
-        Err(BackupError::Damaged { object: object.to_string(), problem })
+        Err(damaged(&object, problem))
     }
 }
 

@@ -6,7 +6,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use object_store::ObjectMeta;
 use object_store::path::Path;
 
-use super::error::NO_SIGNING_KEY;
 use super::manifest::SIGNATURE;
 #[cfg(feature = "signatures")]
 use super::signing_keys::{SigningKey, TrustedKeys};
@@ -57,9 +56,7 @@ impl Signatures {
         if !self.are_required() || self.trusts_itself() {
             return Ok(());
         }
-        let remedy = "configure a signing key (minisign private key) whose public key is among the trusted keys of \
-            this backup store";
-        Err(BackupError::Config(format!("{NO_SIGNING_KEY}; {remedy}")))
+        Err(BackupError::NoSigningKey)
     }
 
     /// Returns a line of JSON, and a line with its signature or `null`.

@@ -32,6 +32,8 @@ const MERGE_BYTES: u64 = 16 << 20;
 /// The backups and the chains of one cluster.
 #[derive(Debug, Clone, Default)]
 pub(in crate::backup) struct BackupCatalog {
+    /// The name in the store.
+    pub(in crate::backup) cluster: String,
     pub(in crate::backup) backups: Vec<Backup>,
     pub(in crate::backup) chains: Vec<Chain>,
     pub(in crate::backup) steps: Vec<ClockStep>,

@@ -13,6 +13,7 @@ use super::BackupStore;
 use super::objects::entry_of;
 use super::restores::run_path;
 use crate::backup::BackupError;
+use crate::backup::formats::failure::StoreFailure;
 use crate::backup::formats::manifest::directory;
 use crate::backup::formats::run::{Run, is_under_way};
 
@@ -105,11 +106,8 @@ impl BackupStore {
                 return Ok((run, files));
             }
         }
-        Err(BackupError::Store {
-            action: "write",
-            object: run_path(cluster, number).to_string(),
-            reason: format!("the hosts have not agreed in {ROUNDS} rounds"),
-        })
+        let reason = format!("the hosts have not agreed in {ROUNDS} rounds");
+        Err(StoreFailure::Transient.of("write", &run_path(cluster, number), reason))
     }
 }
 

@@ -2,7 +2,6 @@
 
 use super::target::Target;
 use super::{BackupStore, LocalFold};
-use crate::backup::formats::error::not_recorded;
 use crate::backup::history::catalog::BackupCatalog;
 use crate::backup::history::restore_point::{RestorePoint, RestoreTarget};
 use crate::backup::history::scope::BackupScope;
@@ -26,19 +25,14 @@ impl BackupStore {
     /// [built on this machine](Self::fold_locally). Writes nothing to the store.
     ///
     /// # Errors
-    /// The [`doubt`](Self::doubt) about [`Moment::Latest`], [`BackupError::NotRecorded`] if the
-    /// store lacks the data, and the errors of [`fold`](Self::fold).
+    /// The [`doubt`](Self::doubt) about [`Moment::Latest`], [`BackupError::NoBackups`],
+    /// [`BackupError::NoSuchBackup`] or [`BackupError::NotRecorded`] if the store lacks the data,
+    /// and the errors of [`fold`](Self::fold).
     pub async fn choose(&self, cluster: &str, choice: &DataChoice) -> Result<Chosen, BackupError> {
         let moment = match choice {
             DataChoice::Backup(id) => {
-                let missing = || {
-                    not_recorded(
-                        format!(
-                            "the backup store has no backup {id:?} of {cluster}; list its backups"
-                        ),
-                        None,
-                    )
-                };
+                let missing =
+                    || BackupError::NoSuchBackup { cluster: cluster.to_owned(), id: id.clone() };
                 return self
                     .get(cluster, id)
                     .await?
@@ -107,16 +101,11 @@ impl BackupStore {
         scope: BackupScope<'_>,
     ) -> Result<Chosen, BackupError> {
         let Some(restore_point) = catalog.choose(restore_target)? else {
-            let problem = match catalog.orphan_snapshots.first() {
-                Some(orphan) => format!("the store has no complete backup of {cluster}: {orphan}"),
-                None => {
-                    format!("the store has no backup of {cluster}; check the name and the store")
-                }
-            };
+            let orphan = catalog.orphan_snapshots.first().cloned().map(Box::new);
             let file = self.unstored_backup(cluster).cloned();
             return file
                 .map(|backup| self.stored(backup))
-                .ok_or_else(|| not_recorded(problem, None));
+                .ok_or_else(|| BackupError::NoBackups { cluster: cluster.to_owned(), orphan });
         };
         let mut chosen = self.open_restore_point(catalog, &restore_point, scope).await?;
         if let Some(earlier) =

@@ -14,6 +14,7 @@ use super::objects::failed;
 use crate::backup::BackupError;
 use crate::backup::clouds::file_threads::FILE_PATIENCE;
 use crate::backup::formats::error::unusable_file;
+use crate::backup::formats::failure::StoreFailure;
 use crate::backup::formats::manifest::{directory, stem_of};
 
 const OWNER: u32 = 0o700;
@@ -74,11 +75,8 @@ impl BackupStore {
     ) -> Result<Option<T>, BackupError> {
         let Some(volume) = &self.local else { return Ok(None) };
         let done = volume.threads.run(FILE_PATIENCE, work).await;
-        done.map(Some).map_err(|error| BackupError::Store {
-            action,
-            object: object.to_owned(),
-            reason: error.to_string(),
-        })
+        done.map(Some)
+            .map_err(|error| StoreFailure::Transient.of(action, &object, error.to_string()))
     }
 }
 

@@ -13,6 +13,7 @@ use tracing::warn;
 use crate::backup::BackupError;
 use crate::backup::clouds::retries::Outage;
 use crate::backup::formats::codec::Encoding;
+use crate::backup::formats::error::damaged;
 use crate::backup::formats::manifest::StoredFile;
 use crate::backup::formats::pipe::{self, Tally};
 
@@ -82,7 +83,7 @@ impl BackupStore {
             }
             output.flush().await.map_err(unwritten(file))?;
             let result = decoder.await.unwrap_or_else(|panic| Err(panic.into()));
-            result.map_err(|error| damaged(file, format!("cannot be unpacked ({error})")))
+            result.map_err(|error| damaged(&file.path, format!("cannot be unpacked ({error})")))
         };
         tokio::try_join!(feeding, writing).map(|((), tally)| tally)
     }
@@ -117,7 +118,7 @@ impl<'a> Download<'a> {
         self.tally.add(&piece);
         if self.tally.size > *size {
             return Err(damaged(
-                self.file,
+                &self.file.path,
                 format!(
                     "has more than its original {size} bytes, the \
                 size recorded when it was written"
@@ -158,10 +159,6 @@ pub(super) fn pieces(found: GetResult) -> BoxStream<'static, object_store::Resul
             }
         }
     }))
-}
-
-fn damaged(file: &StoredFile, problem: String) -> BackupError {
-    BackupError::Damaged { object: file.path.to_string(), problem }
 }
 
 fn unwritten(file: &StoredFile) -> impl Fn(io::Error) -> BackupError {

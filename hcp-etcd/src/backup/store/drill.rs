@@ -20,7 +20,6 @@ use crate::counted::counted;
 use crate::health::Alarm;
 use crate::snapshot::{RestoreError, RestoreMember, inspect};
 
-use crate::backup::formats::error::NO_ETCD;
 use crate::backup::{Backup, BackupError, BackupStore};
 
 /// The member's peer URL. No process listens there, not even a real etcd of this machine.
@@ -92,16 +91,17 @@ impl BackupStore {
         let member = member.map_err(RestoreError::from)?;
         Box::pin(self.try_attachment(backup)).await?;
         let alarms = self.restore_through(&scratch, backup, &[member]).await?.alarms;
-        let failed =
-            |problem| BackupError::Drill { backup: backup.manifest_path().to_string(), problem };
+        let name = || backup.manifest_path().to_string();
+        let failed = |problem| BackupError::Drill { backup: name(), problem, lacks_etcd: false };
         let quota = backup.source().quota.unwrap_or(backup.size + HEADROOM);
         let program = self.programs.join("etcd");
         let (own, group) = (program.clone(), scratch.process_group());
         let start = move |directory: &Path| Ok(Server::start(&own, directory, group, quota));
         let started = self.with_local_path(scratch.path(), start).await?;
-        let mut server = started.map_err(|error| {
-            let program = program.display();
-            failed(format!("{program}: {error}; {NO_ETCD}"))
+        let mut server = started.map_err(|error| BackupError::Drill {
+            backup: name(),
+            problem: no_etcd(&program, &error),
+            lacks_etcd: true,
         })?;
         let Trial { keys, revision, has_written } =
             server.try_out(scratch.path()).await.map_err(failed)?;
@@ -136,10 +136,14 @@ impl BackupStore {
         let program = self.programs.join("etcd");
         let starting = spawn_blocking(move || {
             let started = Command::new(&program).arg("--version").stdin(Stdio::null()).output();
-            started.map(drop).map_err(|error| format!("{}: {error}; {NO_ETCD}", program.display()))
+            started.map(drop).map_err(|error| no_etcd(&program, &error))
         });
         starting.await.map_err(|panic| panic.to_string())?
     }
+}
+
+fn no_etcd(program: &Path, error: &io::Error) -> String {
+    format!("{}: {error}; install etcd, or name the directory of its programs", program.display())
 }
 
 impl Server {

@@ -405,8 +405,7 @@ impl Progress {
         let mass_deletion = self.mass_deletion(base, &name)?.map(Box::new);
         let compaction = (old_values == OldValues::Dropped).then_some(self.target);
         let written = self.fold.write(&file, &name, compaction).map_err(RestoreError::from)?;
-        let wrong =
-            |problem| Err(BackupError::Damaged { object: name.display().to_string(), problem });
+        let wrong = |problem: String| Err(damaged(&name.display(), problem));
         if let Some((witness, false)) = written.witness {
             return wrong(format!(
                 "has another hash at revision {} than etcd reported (HashKV), so its data differ \

@@ -11,6 +11,7 @@ use object_store::path::Path;
 use tracing::warn;
 
 use crate::backup::formats::copies::ChosenClusters;
+use crate::backup::formats::error::damaged;
 use crate::backup::formats::loss::Acceptance;
 use crate::backup::formats::manifest::{StoredFile, directory, id_of, is_snapshot, stem_of};
 use crate::backup::history::catalog::BackupCatalog;
@@ -176,8 +177,7 @@ impl BackupStore {
             return Ok(None);
         };
         if !is_complete(&backup.snapshot_file(), &files) {
-            let problem = "is missing or truncated".to_owned();
-            return Err(BackupError::Damaged { object: backup.path().to_string(), problem });
+            return Err(damaged(&backup.path(), "is missing or truncated"));
         }
         let mut backup = self.without_lost_attachment(backup, &files);
         backup.apply(self.acceptance(cluster, &files).await);
@@ -317,8 +317,8 @@ fn flaw_of(error: &BackupError) -> Flaw {
         BackupError::Signature { is_missing: true, .. } => Flaw::Unsigned,
         BackupError::Signature { .. } => Flaw::WrongSignature,
         BackupError::Manifest { problem, .. } => Flaw::Unreadable { problem: problem.clone() },
-        BackupError::Store { reason, .. } => {
-            Flaw::Unreadable { problem: format!("cannot be read: {reason}") }
+        BackupError::Store { kind, reason, .. } => {
+            Flaw::Unreadable { problem: format!("cannot be read: {reason}{}", kind.words()) }
         }
         other => Flaw::Unreadable { problem: format!("cannot be read: {other}") },
     }

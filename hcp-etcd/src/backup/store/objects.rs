@@ -14,7 +14,8 @@ use object_store::{Error, ObjectMeta, ObjectStoreExt, PutMode, PutPayload};
 
 use super::BackupStore;
 use crate::backup::clouds::file_threads::no_answer;
-use crate::backup::formats::error::{DENIED, LASTING, LOCKED, UNSUPPORTED};
+use crate::backup::formats::error::damaged;
+use crate::backup::formats::failure::{Distrust, StoreFailure};
 use crate::backup::formats::manifest::{directory, stem};
 use crate::backup::{Backup, BackupError};
 
@@ -63,7 +64,7 @@ impl BackupStore {
                  encryption keys that values in etcd use; check why there are so many, or why their \
                  names are so long"
             );
-            return Err(BackupError::Untrusted { cluster: backup.cluster.clone(), reason });
+            return Err(Distrust::Lasting.of(&backup.cluster, reason));
         }
         if let Err(error) = self.put_signature(backup, &json).await {
             let _ = self.delete_files(backup).await;
@@ -84,10 +85,8 @@ impl BackupStore {
             // The manifest may still arrive. So the snapshot stays, and `prune` decides tomorrow.
             (_, Err(error)) | (Err(error), _) => Err(error),
             (Ok(None), Ok(_)) => {
-                let problem = "is missing, though the store has confirmed the upload; try \
-                    again"
-                    .to_owned();
-                Err(BackupError::Damaged { object: path.to_string(), problem })
+                let problem = "is missing, though the store has confirmed the upload";
+                Err(damaged(&path, problem).with_remedy("try again"))
             }
         }
     }
@@ -101,9 +100,8 @@ impl BackupStore {
             return Ok(());
         }
         let problem = "was uploaded, but the backup store returns different content or none \
-            when it is read back; try again"
-            .to_owned();
-        Err(BackupError::Damaged { object: path.to_string(), problem })
+            when it is read back";
+        Err(damaged(&path, problem).with_remedy("try again"))
     }
 
     /// Writes a small object. Returns `false` if there is one with this name.
@@ -269,8 +267,7 @@ pub(super) async fn ask_within<T>(
     request: impl Future<Output = object_store::Result<T>>,
 ) -> Result<T, BackupError> {
     let answer = tokio::time::timeout(patience, request).await;
-    let late =
-        |_| BackupError::Store { action, object: object.to_string(), reason: no_answer(patience) };
+    let late = |_| StoreFailure::Transient.of(action, object, no_answer(patience));
     answer.map_err(late)?.map_err(|error| failed(action, object, &error))
 }
 
@@ -289,8 +286,21 @@ pub(super) fn failed(action: &'static str, object: &Path, error: &Error) -> Back
         Some(KeyFailure { key, code, message }) => (key, format!("{code}: {message}")),
         None => (object.as_ref(), text.clone()),
     };
-    let reason = reason(&redact::text(&answer)).replace(char::is_control, " ") + verdict(error);
-    BackupError::Store { action, object: object.replace(char::is_control, " "), reason }
+    let reason = reason(&redact::text(&answer)).replace(char::is_control, " ");
+    let kind = kind_of(error);
+    let failure = kind.of(action, &object.replace(char::is_control, " "), reason);
+    let is_of_directory =
+        matches!(error, Error::Generic { store: "LocalFileSystem", .. } | Error::NotFound { .. })
+            && io_kind(error).is_some();
+    match kind {
+        StoreFailure::Denied if is_of_directory => {
+            failure.with_remedy("check the owner and mode of the backup store's directory")
+        }
+        StoreFailure::Lasting if is_of_directory => {
+            failure.with_remedy("check that the backup store's directory exists and is mounted")
+        }
+        _ => failure,
+    }
 }
 
 /// Returns `true` if the store cannot write conditionally. Linux refuses a hard link on FAT as it refuses access.
@@ -329,30 +339,32 @@ fn is_missing(error: &Error) -> bool {
         || KeyFailure::parse(&error.to_string()).is_some_and(|failure| failure.code == "NoSuchKey")
 }
 
-/// Returns the words for a failure that does not pass by itself.
-fn verdict(error: &Error) -> &'static str {
+fn kind_of(error: &Error) -> StoreFailure {
     let kind = io_kind(error);
     let text = error.to_string();
     match (error, status_of(error)) {
         // Ceph and MinIO report a full bucket with 403 and 400. Pruning frees space.
-        _ if text.contains("QuotaExceeded<") => "",
-        _ if LOCKS.iter().any(|words| text.contains(words)) => LOCKED,
-        (_, Some(501)) => UNSUPPORTED,
-        (Error::PermissionDenied { .. }, _) | (_, Some(403)) => DENIED,
-        _ if kind == Some(io::ErrorKind::PermissionDenied) => DENIED,
+        _ if text.contains("QuotaExceeded<") => StoreFailure::Transient,
+        _ if LOCKS.iter().any(|words| text.contains(words)) => StoreFailure::Locked,
+        (_, Some(501)) => StoreFailure::Unsupported,
+        (Error::PermissionDenied { .. }, _) | (_, Some(403)) => StoreFailure::Denied,
+        _ if kind == Some(io::ErrorKind::PermissionDenied) => StoreFailure::Denied,
         // Another attempt would get the same certificate.
-        _ if text.contains("invalid peer certificate") => LASTING,
+        _ if text.contains("invalid peer certificate") => StoreFailure::Lasting,
         // S3 reports a slow upload with 400.
-        _ if text.contains("<Code>RequestTimeout<") => "",
-        (_, Some(408 | 409 | 429 | 500..)) | (Error::Generic { .. }, None) => "",
-        _ => LASTING,
+        _ if text.contains("<Code>RequestTimeout<") => StoreFailure::Transient,
+        (_, Some(408 | 409 | 429 | 500..)) | (Error::Generic { .. }, None) => {
+            StoreFailure::Transient
+        }
+        _ => StoreFailure::Lasting,
     }
 }
 
 /// Returns the part of a store's answer that people may see.
 ///
 /// S3 answers in XML. If the signature is wrong, the answer repeats the request with its session token. The query of a URL
-/// may be a SAS token of Azure, or the token of a service account.
+/// may be a SAS token of Azure, or the token of a service account. The duration of the request would make each
+/// repetition of a failure look new.
 fn reason(answer: &str) -> String {
     let part = |tag: &str| {
         let (_, rest) = answer.split_once(&format!("<{tag}>"))?;
@@ -363,7 +375,15 @@ fn reason(answer: &str) -> String {
         return format!("{code}: {}", message.unwrap_or("no explanation"));
     }
     let text = answer.split('<').next().unwrap_or_default().trim_end_matches([' ', ':']);
-    text.split(' ').filter_map(|word| word.split('?').next()).collect::<Vec<_>>().join(" ")
+    let mut words: Vec<_> = text.split(' ').filter_map(|word| word.split('?').next()).collect();
+    let is_duration = |word: &str| {
+        word.starts_with(|first: char| first.is_ascii_digit())
+            && word.trim_end_matches(',').ends_with('s')
+    };
+    if let Some(at) = words.windows(2).position(|pair| pair[0] == "in" && is_duration(pair[1])) {
+        words.drain(at..at + 2);
+    }
+    words.join(" ")
 }
 
 #[cfg(test)]
@@ -459,8 +479,8 @@ mod tests {
         assert_eq!(reason(answer), "SignatureDoesNotMatch: The signature does not match.");
         assert_eq!(reason("502 Bad Gateway: <html>SECRET</html>"), "502 Bad Gateway");
         assert_eq!(
-            reason("POST https://sts/?WebIdentityToken=SECRET in 2s"),
-            "POST https://sts/ in 2s"
+            reason("POST https://sts/?WebIdentityToken=SECRET in 2.04ms - HTTP error"),
+            "POST https://sts/ - HTTP error"
         );
         assert_eq!(reason("connection refused"), "connection refused");
     }

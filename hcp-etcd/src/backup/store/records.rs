@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use super::BackupStore;
 use super::objects::entry_of;
 use crate::backup::BackupError;
-use crate::backup::formats::error::{BOOKKEEPING, damaged};
+use crate::backup::formats::error::damaged_record;
 
 const FORMAT: u32 = 1;
 const EDITION: &str = ".edition-";
@@ -107,9 +107,10 @@ impl BackupStore {
     async fn read_record_back<T: DeserializeOwned>(&self, path: &Path) -> Result<T, BackupError> {
         let stored = self.record(path, &[]).await?;
         stored.ok_or_else(|| {
-            let problem = "is missing, though the store has confirmed the upload; check that \
-                nothing else deletes files in the backup store, and try again";
-            damaged(path, &format!("{BOOKKEEPING} {problem}"))
+            damaged_record(path, "is missing, though the store has confirmed the upload")
+                .with_remedy(
+                    "check that nothing else deletes files in the backup store, and try again",
+                )
         })
     }
 
@@ -122,16 +123,14 @@ impl BackupStore {
         let Some(bytes) = self.small_listed(path, listed).await? else { return Ok(None) };
         let mut lines = bytes.splitn(2, |byte| *byte == b'\n');
         let [json, signature] = [(); 2].map(|()| lines.next().unwrap_or_default());
-        let unreadable = |_| {
-            damaged(path, &format!("{BOOKKEEPING} is damaged, or was not written by this program"))
-        };
+        let unreadable = |_| damaged_record(path, "is damaged, or was not written by this program");
         let Envelope { format, path: own, record } =
             serde_json::from_slice(json).map_err(unreadable)?;
         if format > FORMAT {
             return Err(BackupError::NewerFormat { object: path.to_string(), format });
         } else if own != path.as_ref() {
             let problem = "is a copy of a file that was written to another path";
-            return Err(damaged(path, &format!("{BOOKKEEPING} {problem}")));
+            return Err(damaged_record(path, problem));
         }
         self.signatures.check_lines(path, json, signature)?;
         serde_json::from_value(record).map(Some).map_err(unreadable)

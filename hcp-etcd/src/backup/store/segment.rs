@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::backup::formats::batch::{Backlog, Batch, anchor};
 use crate::backup::formats::codec::Encoding;
+use crate::backup::formats::error::damaged;
 use crate::backup::formats::pipe::Tally;
 use crate::backup::formats::trail::{Lineage, Seam};
 use crate::backup::{BackupError, BackupStore};
@@ -65,7 +66,7 @@ impl BackupStore {
         until: Timestamp,
         witness: Option<HashKv>,
     ) -> Result<Vec<u8>, BackupError> {
-        let failed = |problem: String| BackupError::Damaged { object: chain.to_string(), problem };
+        let failed = |problem: String| damaged(chain, problem);
         let plain = batch.to_bytes();
         let ends = batch.revisions.first().zip(batch.revisions.last());
         let (first, last) = ends
@@ -106,10 +107,7 @@ impl BackupStore {
         struct Version {
             format: u32,
         }
-        let damaged = |problem: &str| BackupError::Damaged {
-            object: object.to_string(),
-            problem: problem.to_owned(),
-        };
+        let damaged = |problem: &str| damaged(object, problem);
         let mut parts = rest.splitn(3, |byte| *byte == b'\n');
         let [json, signature, mut more] = [(); 3].map(|()| parts.next().unwrap_or_default());
         if let Ok(Version { format: format @ 2.. }) = serde_json::from_slice(json) {
@@ -143,9 +141,8 @@ impl BackupStore {
             batch.revisions.iter().map(|it| it.number).eq(header.first..=header.last)
         };
         let batch = decoded.ok().and_then(|()| Batch::parse(&plain)).filter(is_whole);
-        batch.map(|batch| Batch { backlog: header.backlog, ..batch }).ok_or_else(|| {
-            let problem = "cannot be unpacked, or lacks a revision".to_owned();
-            BackupError::Damaged { object: object.to_string(), problem }
-        })
+        batch
+            .map(|batch| Batch { backlog: header.backlog, ..batch })
+            .ok_or_else(|| damaged(object, "cannot be unpacked, or lacks a revision"))
     }
 }

@@ -13,7 +13,8 @@ use super::records::last_edition;
 use super::{BackupStore, READERS};
 use crate::backup::formats::batch::Batch;
 use crate::backup::formats::chain::{Chain, ChainId, SegmentFile, chains_of};
-use crate::backup::formats::error::MERGED;
+use crate::backup::formats::error::damaged;
+use crate::backup::formats::failure::StoreFailure;
 use crate::backup::formats::last_proof::LastProof;
 use crate::backup::formats::step::{self, ClockStep};
 use crate::backup::history::catalog::BackupCatalog;
@@ -163,7 +164,7 @@ impl BackupStore {
             Err(error) if error.is_forbidden() => {
                 warn!(target: "hcp_etcd::unchecked", cluster, %error, "not checked whether the continuous backup has \
                     recorded changes, because access to those files in the backup store is denied");
-                Ok(BackupCatalog::default())
+                Ok(BackupCatalog { cluster: cluster.to_owned(), ..BackupCatalog::default() })
             }
             listed => listed,
         }
@@ -225,6 +226,7 @@ impl BackupStore {
             }
         }
         Ok(BackupCatalog {
+            cluster: cluster.to_owned(),
             chains: chains.into_iter().map(|(id, files)| Chain::new(id, files)).collect(),
             unknown: unknown.into_iter().map(Unusable::UnknownName).collect(),
             ..BackupCatalog::default()
@@ -331,11 +333,10 @@ impl BackupStore {
             }
         };
         let mut pieces =
-            self.ask("read", path, opening).await?.ok_or_else(|| BackupError::Store {
-                action: "read",
-                object: path.to_string(),
-                reason: MERGED.to_owned(),
-            })?;
+            self.ask("read", path, opening).await?.ok_or_else(|| {
+ let reason = "the file is gone, probably because the continuous backup has merged it with \
+                    other files";
+ StoreFailure::Transient.of("read", path, reason.to_owned()).with_remedy("try again") })?;
         let mut bytes = Vec::new();
         while (bytes.len() as u64) < LARGEST
             && let Some(piece) = self.ask("read", path, pieces.try_next()).await?
@@ -364,5 +365,5 @@ impl BackupStore {
 
 fn lacks_revisions(folder: &Path, file: &SegmentFile) -> BackupError {
     let object = folder.clone().join(file.name()).to_string();
-    BackupError::Damaged { object, problem: "lacks some of its revisions".to_owned() }
+    damaged(&object, "lacks some of its revisions")
 }

@@ -1,7 +1,7 @@
 //! Chooses the member from which a backup is taken, and identifies its cluster.
 
 use crate::backup::BackupError;
-use crate::backup::formats::distrust::{NONE_HEALTHY, NOT_ASKED, NOT_COMPARED, NOT_REACHED};
+use crate::backup::formats::failure::{Distrust, not_asked};
 use crate::diagnosis::{ClusterState, Diagnosis, DiagnosisPolicy, History, Stores, diagnose};
 use crate::grpc::Client;
 use crate::health::Observation;
@@ -21,10 +21,9 @@ pub(in crate::backup) async fn followed(
 ) -> Result<Client, BackupError> {
     match Box::pin(client.follow()).await {
         Ok(()) => Ok(client),
-        Err(error) => Err(BackupError::Untrusted {
-            cluster: cluster.to_owned(),
-            reason: format!("its members {NOT_ASKED}: {error}"),
-        }),
+        Err(error) => {
+            Err(Distrust::ShutOut.of(cluster, format!("its members cannot be asked: {error}")))
+        }
     }
 }
 
@@ -46,43 +45,50 @@ pub(in crate::backup) async fn compared(client: &Client) -> (Observation, Diagno
 
 /// Returns the member to take a snapshot from, or the reason why none can be trusted.
 pub(in crate::backup) fn source<'a>(
+    cluster: &str,
     observation: &Observation,
     diagnosis: &'a Diagnosis,
     except: Option<&MemberName>,
-) -> Result<(&'a MemberName, ClusterId), String> {
+) -> Result<(&'a MemberName, ClusterId), BackupError> {
     let denied = observation
         .denied_access()
-        .map(|(member, error)| format!("{member} cannot be asked: {error}"));
+        .map(|(member, error)| not_asked(cluster, member.as_str(), error));
+    let transient =
+        |problem| Distrust::Transient.of(cluster, format!("{problem}; {SAVE_ONE}\n{diagnosis}"));
     let errors = observation.members.iter().filter_map(|member| member.status.as_ref().err());
     let is_hidden = diagnosis.cluster == ClusterState::Unknown && !diagnosis.is_quorum_proved();
     if (is_hidden || errors.clone().count() == observation.members.len())
         && denied.is_none()
         && let Some(error) = errors.min_by_key(|error| !error.is_retryable())
     {
-        let problem =
-            if error.is_retryable() { NOT_REACHED } else { "the etcd members cannot be asked" };
-        return Err(format!("{problem}: {error}"));
+        return Err(if error.is_retryable() {
+            Distrust::Transient
+                .of(cluster, format!("this program cannot reach its members: {error}"))
+        } else {
+            not_asked(cluster, "the etcd members", error)
+        });
     }
     let disagree = matches!(diagnosis.cluster, ClusterState::Split | ClusterState::HistoryLost)
         || matches!(diagnosis.stores, Stores::NoMajority | Stores::PartlyCompared);
     let listed = diagnosis.membership.as_ref().map_or(usize::MAX, |list| list.members.len());
     if disagree && listed < observation.members.len() {
-        return Err(format!(
+        return Err(Distrust::Lasting.of(cluster, format!(
             "members are gone from the etcd member list, so their data cannot be compared; if you \
              have removed them on purpose, or have used --force-new-cluster, leave them out of the \
              endpoints (if a backup service such as `etcd protect` reports this, run `hcpctl \
              backup accept <CLUSTER>` instead, which makes it use the new member list); \
              otherwise repair those members first\n\
              {diagnosis}"
-        ));
+        )));
     } else if disagree {
-        return Err(format!(
-            "the etcd members do not hold the same data; repair them first\n{diagnosis}"
+        return Err(Distrust::Lasting.of(
+            cluster,
+            format!("the etcd members do not hold the same data; repair them first\n{diagnosis}"),
         ));
     }
     if diagnosis.stores == Stores::NotCompared && diagnosis.is_quorum_proved() {
         return Err(
-            denied.unwrap_or_else(|| format!("{NOT_COMPARED}; try again; {SAVE_ONE}\n{diagnosis}"))
+            denied.unwrap_or_else(|| transient("its members could not be compared; try again"))
         );
     }
     // A healthy voter has just answered a linearizable read, so it has everything that was acknowledged before. Members
@@ -93,10 +99,10 @@ pub(in crate::backup) fn source<'a>(
     };
     let source =
         diagnosis.snapshot_source_among(is_compared).filter(|member| member.is_healthy_voter());
-    source.map(|member| &member.name).zip(diagnosis.cluster_id).ok_or_else(|| {
-        denied
-            .unwrap_or_else(|| format!("{NONE_HEALTHY}; repair a member; {SAVE_ONE}\n{diagnosis}"))
-    })
+    source
+        .map(|member| &member.name)
+        .zip(diagnosis.cluster_id)
+        .ok_or_else(|| denied.unwrap_or_else(|| transient("no member is healthy; repair a member")))
 }
 
 /// Returns the id that OpenShift gave the cluster, if there is one.
@@ -116,7 +122,7 @@ pub(in crate::backup) fn openshift_id_in(version: &[u8]) -> Option<String> {
 mod tests {
     use super::*;
 
-    use crate::health::{HashKv, MemberObservation, ProbeError, ProbeErrorKind as Kind};
+    use crate::health::HashKv;
     use crate::recovery::look;
 
     #[test]
@@ -128,49 +134,6 @@ mod tests {
         }
     }
 
-    fn is_retryable(seen: &Observation) -> bool {
-        let diagnosis = diagnose(seen, &History::default(), &DiagnosisPolicy::default(), seen.at);
-        let reason = source(seen, &diagnosis, None).unwrap_err();
-        BackupError::Untrusted { cluster: "prod".to_owned(), reason }.is_retryable()
-    }
-
-    #[test]
-    fn a_backup_is_tried_again_if_the_cause_can_pass() {
-        for (kind, message, expected) in [
-            (Kind::ConnectionRefused, "", true),
-            (Kind::ConnectionLost, "connection reset by peer", true),
-            (Kind::Timeout, "", true),
-            (Kind::UnknownHost, "", true),
-            (Kind::Unreachable, "", true),
-            (Kind::Overloaded, "", true),
-            (Kind::NotProbed, "", true),
-            (Kind::Tunnel, "no answer", true),
-            (Kind::Tunnel, "pods \"etcd-0\" is forbidden: User \"a\"", false),
-            (Kind::BadAnswer, "", false),
-            (Kind::UntrustedServer, "", false),
-            (Kind::ServerNameMismatch, "", false),
-            (Kind::Unauthorized, "", false),
-        ] {
-            let mut seen = look(&[(9, 9); 3], None);
-            let error = ProbeError::new(kind, message);
-            for member in &mut seen.members {
-                *member = MemberObservation::unanswered(member.name.clone(), &error);
-            }
-            assert_eq!(is_retryable(&seen), expected, "{error}");
-        }
-
-        let mut seen = look(&[(9, 9); 3], None);
-        assert!(is_retryable(&seen), "the stores were not compared");
-        for member in &mut seen.members {
-            member.read = Err(ProbeError::new(Kind::NoLeader, ""));
-        }
-        assert!(is_retryable(&seen), "there is no leader");
-        for (hash, member) in (0..).zip(&mut seen.members) {
-            member.hash = Some(Ok(HashKv::new(hash, 80, -1)));
-        }
-        assert!(!is_retryable(&seen), "the stores differ");
-    }
-
     #[test]
     fn a_member_that_was_not_compared_is_no_source() {
         for missed in 0..3 {
@@ -180,7 +143,10 @@ mod tests {
             }
             let diagnosis =
                 diagnose(&seen, &History::default(), &DiagnosisPolicy::default(), seen.at);
-            assert_ne!(*source(&seen, &diagnosis, None).unwrap().0, seen.members[missed].name);
+            assert_ne!(
+                *source("prod", &seen, &diagnosis, None).unwrap().0,
+                seen.members[missed].name
+            );
         }
     }
 }

@@ -102,8 +102,7 @@ impl BackupStore {
             None => None,
         };
         let (observation, diagnosis) = compared(client).await;
-        let (mut from, cluster_id) = source(&observation, &diagnosis, None)
-            .map_err(|reason| BackupError::Untrusted { cluster: cluster.to_owned(), reason })?;
+        let (mut from, cluster_id) = source(cluster, &observation, &diagnosis, None)?;
         for member in &diagnosis.members {
             for failure in member.failed_checks() {
                 warn!(target: "hcp_etcd::unchecked", cluster, member = %member.name, "{failure}");
@@ -130,7 +129,7 @@ impl BackupStore {
         let mut snapshot = receive(from).await;
         // A member can serve although a part of its file is damaged.
         if let Err(error @ BackupError::Snapshot(_)) = &snapshot
-            && let Ok((other, _)) = source(&observation, &diagnosis, Some(from))
+            && let Ok((other, _)) = source(cluster, &observation, &diagnosis, Some(from))
         {
             warn!(%error, %other, "a member sent no valid snapshot; trying another member");
             (from, snapshot) = (other, receive(other).await);

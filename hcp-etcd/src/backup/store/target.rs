@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use jiff::Timestamp;
 use object_store::path::Path;
@@ -13,7 +14,10 @@ use crate::backup::formats::error::not_recorded;
 use crate::backup::history::catalog::{BackupCatalog, RecordedRange};
 use crate::backup::history::timeline::{self, Arrivals, Cause, Doubt};
 use crate::backup::{Backup, BackupError, Moment};
+use crate::clock::{Clock as _, SystemClock};
 
+/// The time after which a recording that has not reached a moment counts as stopped.
+const ARRIVAL: Duration = Duration::from_secs(120);
 /// The number of doubtful intervals that the search for a proved time passes in one direction.
 const MOST_DOUBTS: usize = 1000;
 
@@ -239,6 +243,9 @@ impl Search<'_, '_> {
                     proved_after: after,
                 };
             }
+            Cause::NoSpan if crate::time::after(time, ARRIVAL) < SystemClock.now() => {
+                self.catalog.no_span(Moment::Time(time)).pending(false)
+            }
             Cause::NoSpan => self.catalog.no_span(Moment::Time(time)),
             Cause::NotListening { last_good } => not_recorded(
                 format!(
@@ -275,7 +282,7 @@ impl Search<'_, '_> {
 /// Names the damage of a segment together with the last revision before it.
 pub(super) fn interrupted(error: BackupError, last_good: u64) -> BackupError {
     let problem = match error {
-        BackupError::Damaged { object, problem } => format!("{object} {problem}"),
+        BackupError::Damaged { object, problem, .. } => format!("{object} {problem}"),
         BackupError::Signature { object, .. } => format!("{object} has no trusted signature"),
         other => return other,
     };

@@ -11,6 +11,7 @@ use tokio::io::sink;
 use tokio::task::spawn_blocking;
 
 use crate::backup::formats::codec::Encoding;
+use crate::backup::formats::error::damaged;
 use crate::backup::formats::error::unusable_file;
 use crate::backup::formats::manifest::{Attached, Encoded, StoredFile, directory};
 use crate::backup::formats::pipe::{self, Tally};
@@ -96,9 +97,8 @@ impl BackupStore {
         // If this process was suspended for a day, `prune` may already have deleted its snapshot.
         if after(began, LEFT_OVER / 2) < SystemClock.now() {
             let problem = "was sent too slowly (the upload took more than 12 hours), so the \
-                backup was not completed; try again"
-                .to_owned();
-            return Err(BackupError::Damaged { object: backup.path().to_string(), problem });
+                backup was not completed";
+            return Err(damaged(&backup.path(), problem).with_remedy("try again"));
         }
         self.publish(&backup).await?;
         Ok(backup)
@@ -114,11 +114,10 @@ impl BackupStore {
         // Without a private key, only this proves that the stored file is made of the verified snapshot.
         if sent.crc != crc {
             let problem = "differs from the snapshot, because the disk of the scratch directory has \
-                corrupted the temporary file; check that disk, and try again";
-            return Err(BackupError::Damaged {
-                object: backup.path().to_string(),
-                problem: problem.to_owned(),
-            });
+                corrupted the temporary file";
+            return Err(
+                damaged(&backup.path(), problem).with_remedy("check that disk, and try again")
+            );
         }
         let encoded = self.read_back(sent, backup.sha256).await?;
         backup.encoded = (!encoded.encoding.is_plain()).then(|| Box::new(encoded));

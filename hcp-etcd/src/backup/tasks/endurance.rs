@@ -21,7 +21,12 @@ impl Endurance {
             return false;
         };
         // The settings of a running program do not change.
-        matches!(error, BackupError::Config(_) | BackupError::Unprotected(_))
-            || self.0.get_or_insert_with(Instant::now).elapsed() >= patience
+        matches!(
+            error,
+            BackupError::Config(_)
+                | BackupError::NoRecipients
+                | BackupError::NoSigningKey
+                | BackupError::Unprotected(_)
+        ) || self.0.get_or_insert_with(Instant::now).elapsed() >= patience
     }
 }

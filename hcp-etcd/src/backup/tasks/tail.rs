@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use futures_util::future::try_join;
 
-use crate::backup::formats::distrust::NONE_HEALTHY;
+use crate::backup::formats::failure::Distrust;
 use crate::backup::store::source::{compared, openshift_id, source};
 use crate::backup::{Backup, BackupError};
 use crate::clock::{Clock as _, SystemClock};
@@ -83,8 +83,7 @@ pub async fn send_tail(
 /// Chooses a member as a backup does. A damaged one could lack keys, which would then be deleted.
 async fn open_original(base: &Backup, client: &Client) -> Result<(Keys, Position), BackupError> {
     let (observation, diagnosis) = compared(client).await;
-    let (member, id) = source(&observation, &diagnosis, None)
-        .map_err(|reason| BackupError::Untrusted { cluster: base.cluster.clone(), reason })?;
+    let (member, id) = source(&base.cluster, &observation, &diagnosis, None)?;
     let keys = client.keys(member, id).await?;
     let position = keys.position().await?;
     check("original", base, position, (id != base.cluster_id).then_some("is another cluster"))?;
@@ -97,8 +96,8 @@ async fn open_restored(base: &Backup, client: &Client) -> Result<(Keys, Position
     let diagnosis = diagnose(&observation, &History::default(), &policy, SystemClock.now());
     let member = diagnosis.members.iter().find(|member| member.is_healthy_voter());
     let Some((member, id)) = member.zip(diagnosis.cluster_id) else {
-        let reason = format!("{NONE_HEALTHY} in the restored cluster\n{diagnosis}");
-        return Err(BackupError::Untrusted { cluster: base.cluster.clone(), reason });
+        let reason = format!("no member is healthy in the restored cluster\n{diagnosis}");
+        return Err(Distrust::Transient.of(&base.cluster, reason));
     };
     let keys = client.keys(&member.name, id).await?;
     let position = keys.position().await?;

@@ -50,7 +50,7 @@ pub(super) fn classify(
 fn silence(error: &ProbeError) -> Evidence {
     match error.kind {
         ProbeErrorKind::OutOfReach => Evidence::NotChecked { why: error.message.clone() },
-        _ if error.is_isolated() => Evidence::Isolated { why: error.message.clone() },
+        _ if error.is_isolated => Evidence::Isolated { why: error.message.clone() },
         kind => Evidence::NoAnswer { kind },
     }
 }

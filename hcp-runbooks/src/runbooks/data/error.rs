@@ -13,17 +13,19 @@ use super::location::{Location, Side};
 use super::reason::{Reason, Refusal, Remedy, Wait};
 use crate::NextAction;
 
-/// The end of a refusal that can pass by itself. The released variant has only room for text.
-const TRY_LATER: &str = " (try again later)";
-
-/// The reason why a runbook did not begin, or stopped.
+/// The kind of a [`Stopped`], with the cause of a failed request.
 #[non_exhaustive]
 #[derive(Debug, thiserror::Error)]
 pub enum RunbookError {
-    /// The runbook must not begin, or not go on. [`is_retryable`](Self::is_retryable) says
-    /// whether the cause can end by itself.
+    /// The runbook must not begin, or not go on. [`Stopped::reasons`] says why.
+    #[error("the operation is refused")]
+    Refused,
+    /// An argument names something that does not exist.
     #[error("{0}")]
-    Refused(String),
+    BadArgument(String),
+    /// etcd does not answer between two steps. [`Stopped::reasons`] has the wait.
+    #[error("etcd does not answer")]
+    Waiting,
     /// Another process works on the cluster.
     #[error(
         "{holder} holds the runbook lock (for restores, moves and recoveries) of {namespace}; wait until that process has finished"
@@ -34,17 +36,11 @@ pub enum RunbookError {
         /// The name of the process.
         holder: String,
     },
-    /// A step has made no progress for 15 minutes, or has lasted for an hour.
-    #[error(
-        "cannot {step}: {missing}{}once the cause is fixed, try again, or undo the operation if \
-         an undo is still possible",
-        if ends_with_command(missing) { "\n" } else { "; " }
-    )]
+    /// A step has made no progress for 15 minutes, or has lasted for an hour. [`Stopped::reasons`] has the wait.
+    #[error("cannot {step}")]
     Stuck {
         /// The step.
         step: &'static str,
-        /// The part of the goal that is missing.
-        missing: String,
     },
     /// The Kubernetes API refused a request, or did not answer.
     #[error("cannot {what}; {}", api_remedy(source))]
@@ -66,13 +62,11 @@ pub enum RunbookError {
 }
 
 impl RunbookError {
-    /// Returns `true` if a new plan and run can succeed later, without the help of a person.
-    #[must_use]
-    pub fn is_retryable(&self) -> bool {
+    /// The reasons of a refusal decide about that refusal.
+    pub(crate) fn is_retryable(&self) -> bool {
         match self {
-            Self::Refused(text) => text.ends_with(TRY_LATER),
-            Self::Stuck { .. } => false,
-            Self::Taken { .. } => true,
+            Self::Refused | Self::BadArgument(_) | Self::Stuck { .. } => false,
+            Self::Taken { .. } | Self::Waiting => true,
             Self::Api { source, .. } => kube_error::is_retryable(source),
             Self::Backup(error) => error.is_retryable(),
             Self::Pause(error) => error.is_retryable(),
@@ -86,11 +80,13 @@ impl RunbookError {
         }
     }
 
-    /// Returns `true` if a request was forbidden. [`Stopped::is_forbidden`] also knows the permissions that a plan misses.
-    #[must_use]
-    pub fn is_forbidden(&self) -> bool {
+    pub(crate) fn is_forbidden(&self) -> bool {
         match self {
-            Self::Refused(_) | Self::Taken { .. } | Self::Stuck { .. } => false,
+            Self::Refused
+            | Self::BadArgument(_)
+            | Self::Waiting
+            | Self::Taken { .. }
+            | Self::Stuck { .. } => false,
             Self::Api { source, .. } => kube_error::is_forbidden(source),
             Self::Backup(error) => error.is_forbidden(),
             Self::Pause(error) => error.is_forbidden(),
@@ -104,7 +100,7 @@ impl RunbookError {
     }
 }
 
-/// A [`RunbookError`] together with its reasons as values.
+/// The reason why a runbook did not begin, or stopped.
 ///
 /// As for a [`Reason`], `{:#}` leaves out the names of Rust items.
 #[non_exhaustive]
@@ -113,7 +109,7 @@ pub struct Stopped {
     /// All refusals, or the wait of a step that is stuck. Empty if a request has failed, or if another
     /// process has the run.
     pub reasons: Vec<Reason>,
-    /// The error that `plan`, `run` or `undo` returns in this case.
+    /// The kind, and the cause of a failed request.
     pub error: RunbookError,
     /// What is down or paused, if this process leaves a run unfinished. To resume the run, make the same request again.
     pub unfinished: Option<&'static str>,
@@ -129,7 +125,11 @@ impl Stopped {
     /// Returns `true` if a new plan and run can succeed later, without the help of a person.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
-        self.error.is_retryable()
+        let may_pass = |reason: &Reason| reason.next.contains(&NextAction::Wait);
+        match &self.error {
+            RunbookError::Refused => self.reasons.iter().all(may_pass),
+            cause => cause.is_retryable(),
+        }
     }
 
     /// Returns `true` if a permission is missing.
@@ -181,27 +181,12 @@ impl Stopped {
     }
 
     pub(crate) fn refused(reasons: Vec<Reason>) -> Self {
-        let text = list(&reasons, Reason::to_string);
-        Self { reasons, error: RunbookError::Refused(text), unfinished: None }
+        Self { reasons, error: RunbookError::Refused, unfinished: None }
     }
 
     fn stuck(step: &'static str, reason: Reason) -> Self {
-        let error = RunbookError::Stuck { step, missing: reason.to_string() };
-        Self { reasons: vec![reason], error, unfinished: None }
+        Self { reasons: vec![reason], error: RunbookError::Stuck { step }, unfinished: None }
     }
-}
-
-/// Returns the text of refusals.
-fn list(reasons: &[Reason], word: fn(&Reason) -> String) -> String {
-    let lines: Vec<_> = reasons.iter().map(word).collect();
-    let may_pass = reasons.iter().all(|reason| reason.next.contains(&NextAction::Wait));
-    let end = if may_pass { TRY_LATER } else { "" };
-    let text = match lines.as_slice() {
-        [only] => only.clone(),
-        _ => format!("{} obstacles:\n- {}", lines.len(), lines.join("\n- ")),
-    };
-    let line_break = if may_pass && ends_with_command(&text) { "\n" } else { "" };
-    format!("{text}{line_break}{end}")
 }
 
 /// A command must keep its line to itself, so that the line can be pasted.
@@ -211,14 +196,26 @@ fn ends_with_command(text: &str) -> bool {
 
 impl fmt::Display for Stopped {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let plain: fn(&Reason) -> String = |reason| format!("{reason:#}");
+        let words = |reason: &Reason| {
+            if f.alternate() { format!("{reason:#}") } else { reason.to_string() }
+        };
+        let text = match &self.reasons.iter().map(words).collect::<Vec<_>>()[..] {
+            [] => return write!(f, "{}", self.error),
+            [only] => only.clone(),
+            lines => format!("{} obstacles:\n- {}", lines.len(), lines.join("\n- ")),
+        };
+        let has_command = ends_with_command(&text);
         match &self.error {
-            error if !f.alternate() || self.reasons.is_empty() => write!(f, "{error}"),
-            RunbookError::Stuck { step, .. } => {
-                let missing = list(&self.reasons, plain);
-                write!(f, "{}", RunbookError::Stuck { step, missing })
+            stuck @ RunbookError::Stuck { .. } => write!(
+                f,
+                "{stuck}: {text}{}once the cause is fixed, try again, or undo the operation if an \
+                 undo is still possible",
+                if has_command { "\n" } else { "; " }
+            ),
+            RunbookError::Refused if self.is_retryable() => {
+                write!(f, "{text}{} (try again later)", if has_command { "\n" } else { "" })
             }
-            _ => f.write_str(&list(&self.reasons, plain)),
+            _ => f.write_str(&text),
         }
     }
 }
@@ -226,12 +223,6 @@ impl fmt::Display for Stopped {
 impl Error for Stopped {
     fn source(&self) -> Option<&(dyn Error + 'static)> {
         self.error.source()
-    }
-}
-
-impl From<Stopped> for RunbookError {
-    fn from(stopped: Stopped) -> Self {
-        stopped.error
     }
 }
 
@@ -263,17 +254,23 @@ impl Fault {
             Self::Refused(_) | Self::Stuck(..) => true,
             Self::Waiting(_) => false,
             Self::Failed(error, _) => match &**error {
-                RunbookError::Refused(_)
+                RunbookError::Refused
+                | RunbookError::BadArgument(_)
                 | RunbookError::Taken { .. }
                 | RunbookError::Stuck { .. }
                 | RunbookError::Backup(
                     BackupError::Config(_)
+                    | BackupError::NoRecipients
+                    | BackupError::NoSigningKey
                     | BackupError::Key { .. }
                     | BackupError::Unprotected(_)
                     | BackupError::OtherHistory { .. },
                 ) => true,
                 RunbookError::Pause(error) => !error.is_retryable(),
-                RunbookError::Api { .. } | RunbookError::Backup(_) | RunbookError::Etcd(_) => false,
+                RunbookError::Waiting
+                | RunbookError::Api { .. }
+                | RunbookError::Backup(_)
+                | RunbookError::Etcd(_) => false,
             },
         }
     }
@@ -296,11 +293,11 @@ impl Fault {
                 refusals.iter().map(|refusal| refusal.describe(location)).collect(),
             ),
             // Between steps, only an etcd that does not answer can cause a wait.
-            Self::Waiting(wait) => {
-                let reason = wait.describe(location);
-                let error = RunbookError::Etcd(reason.to_string().into());
-                Stopped { reasons: vec![reason], error, unfinished: None }
-            }
+            Self::Waiting(wait) => Stopped {
+                reasons: vec![wait.describe(location)],
+                error: RunbookError::Waiting,
+                unfinished: None,
+            },
             Self::Stuck(step, wait) => Stopped::stuck(step, wait.describe(location)),
             Self::Failed(error, _) => {
                 Stopped { reasons: Vec::new(), error: *error, unfinished: None }

@@ -25,7 +25,7 @@ use crate::runbooks::data::error::{Fault, RunbookError, Stopped};
 use crate::runbooks::data::outage::Estimate;
 use crate::runbooks::data::reason::{Reason, Refusal, Wait};
 use crate::runbooks::data::result::RunResult;
-use crate::runbooks::data::steps::{Direction, Progress, RunState, Steps};
+use crate::runbooks::data::steps::{Direction, Progress, RunState};
 
 /// The part of a plan that all runbooks have.
 pub(crate) struct PlanState<S> {

@@ -33,7 +33,7 @@ impl SharedWorld {
         let own = world.views.location.target.to_string();
         if cluster != own {
             let problem = format!("the fake has no cluster {cluster}; use {own}");
-            return Err(RunbookError::Refused(problem).into());
+            return Err(RunbookError::BadArgument(problem).into());
         }
         match attempt(&mut world, run, decide, &mut |_, _| false) {
             Ok(done) => Ok(done),

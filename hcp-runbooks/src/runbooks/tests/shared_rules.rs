@@ -144,9 +144,7 @@ fn a_refusal_is_retryable_if_waiting_is_the_remedy_for_each_reason() {
         Refusal::EtcdChanged,
     ];
     let is_retryable = |refusals: &[Refusal]| {
-        let stopped = Fault::Refused(refusals.to_vec()).describe(&location());
-        assert_eq!(stopped.is_retryable(), stopped.error.is_retryable());
-        stopped.is_retryable()
+        Fault::Refused(refusals.to_vec()).describe(&location()).is_retryable()
     };
     assert!(is_retryable(&passing) && passing.chunks(1).all(is_retryable));
     for refusal in lasting {

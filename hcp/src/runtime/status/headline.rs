@@ -43,7 +43,7 @@ pub(super) fn of(problem: &Problem) -> String {
         (ProblemKind::DataLoss, ..) => {
             "The newest backup was taken after etcd lost data".to_owned()
         }
-        _ if problem.text.starts_with(super::objects::NOT_PAUSED) => {
+        _ if problem.has(Fact::PauseRemoved) => {
             "Somebody has removed the pause of the cluster".to_owned()
         }
         (ProblemKind::PullSecret, ..) => "A registry refuses the pull secret".to_owned(),

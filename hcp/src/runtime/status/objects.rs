@@ -501,22 +501,20 @@ fn unreadable_records(cluster: &HostedCluster) -> impl Iterator<Item = Problem> 
         .chain(upgrade.map(|error| Problem::finding(Scope::Rollout, error.to_string())))
 }
 
-/// The start of the text for a marker whose pause is gone. That problem has its own headline.
-pub(super) const NOT_PAUSED: &str = "not paused: somebody has removed the pause";
-
 /// Reports a pause with a marker. A killed runbook leaves the API down, and has stopped the operator that would report it.
 fn of_pause(cluster: &HostedCluster) -> Option<Problem> {
     let Marker { owner, since, .. } = pause_marker(cluster)?;
     if cluster.spec.paused_until.as_deref().is_none_or(|until| until == "false") {
         let text = format!(
-            "{NOT_PAUSED} that {owner} set at {since:.0}, so the operators are active. If the \
+            "not paused: somebody has removed the pause that {owner} set at {since:.0}, \
+             so the operators are active. If the \
              pause is still needed, stop the tool that resets spec.pausedUntil, and repeat the \
              command that paused the cluster. Only if it is not, unpause the cluster, to remove \
              the record of that pause"
         );
-        return Some(
-            Problem::finding(Scope::Whole, text).because(Reason::Paused).since(Some(since)),
-        );
+        let mut problem = Problem::finding(Scope::Whole, text).because(Reason::Paused);
+        problem.facts.insert(Fact::PauseRemoved);
+        return Some(problem.since(Some(since)));
     }
     let mut text =
         format!("paused by {} since {since:.0}; its conditions may be out of date", owner.as_str());

@@ -141,6 +141,8 @@ pub(super) enum Fact {
     AwaitsNodeUpdate,
     /// Pods wait for a Secret or a ConfigMap that HyperShift generates.
     AwaitsGenerated,
+    /// The marker of a pause is there, but the pause is gone.
+    PauseRemoved,
 }
 
 impl Problem {

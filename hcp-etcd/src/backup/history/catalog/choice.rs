@@ -146,19 +146,18 @@ impl BackupCatalog {
             Moment::Revision(revision) => span.last_revision < revision,
             Moment::Latest | Moment::LastGood => false,
         };
-        if let Some(span) = self.recorded_ranges().into_iter().map(|it| it.span).find(is_earlier) {
+        let spans: Vec<_> = self.recorded_ranges().into_iter().map(|it| it.span).collect();
+        if let Some(span) = spans.iter().find(|span| is_earlier(span)) {
             let problem = format!(
                 "the requested restore point {moment} is not recorded; the last usable range of \
                  the continuous backup before that point was {span}"
             );
-            return not_recorded(problem, Some(span.last_revision));
+            let is_pending = !span.breaks_off && spans.iter().all(is_earlier);
+            return not_recorded(problem, Some(span.last_revision)).pending(is_pending);
         }
         let Some(nearest) = self.nearest_backup(moment) else {
-            let problem = format!(
-                "the requested restore point {moment} is not recorded; the store has no \
-                    backup under this cluster name"
-            );
-            return not_recorded(problem, None);
+            let orphan = self.orphan_snapshots.first().cloned().map(Box::new);
+            return BackupError::NoBackups { cluster: self.cluster.clone(), orphan };
         };
         let problem = format!(
             "the requested restore point {moment} is not recorded; the nearest backup is {}, with \

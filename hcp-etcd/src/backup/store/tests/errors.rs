@@ -42,8 +42,7 @@ fn of_stores() -> Cases {
 fn of_members() -> Cases {
     let distrust = |case: &str, seen: &Observation| {
         let diagnosis = diagnose(seen, &History::default(), &DiagnosisPolicy::default(), seen.at);
-        let reason = source(seen, &diagnosis, None).unwrap_err();
-        (format!("members: {case}"), BackupError::Untrusted { cluster: "main".to_owned(), reason })
+        (format!("members: {case}"), source("main", seen, &diagnosis, None).unwrap_err())
     };
     let mut cases = Vec::new();
     for (kind, message) in [

@@ -9,7 +9,7 @@ use tracing::warn;
 
 use super::etcd::{Etcd, Live, Watch};
 use crate::backup::formats::chain::owner;
-use crate::backup::formats::distrust::{NONE_HEALTHY, NOT_ASKED};
+use crate::backup::formats::failure::{Distrust, not_asked};
 use crate::backup::store::source::{CLUSTER_VERSION, compared, followed, openshift_id_in, source};
 use crate::backup::tasks::scheduler::log_backup;
 use crate::backup::{Backup, BackupError, BackupStore};
@@ -79,10 +79,7 @@ impl Etcd for Members {
         let witness = serving.get(1).filter(|_| serving.len() > 2);
         self.state().witness = witness.map(|(_, name, ..)| name.clone());
         let Some((_, member, cluster_id, position)) = serving.into_iter().next() else {
-            return Err(BackupError::Untrusted {
-                cluster: cluster.to_owned(),
-                reason: why_none(&seen),
-            });
+            return Err(why_none(cluster, &seen));
         };
         let version = client.value_via(&member, cluster_id, CLUSTER_VERSION).await?;
         let owner = owner(cluster_id, version.as_deref().and_then(openshift_id_in).as_deref());
@@ -100,13 +97,14 @@ impl Etcd for Members {
 
     async fn agreed_hash(&self) -> Option<HashKv> {
         let (seen, diagnosis) = self.compare().await;
-        let chosen = source(&seen, &diagnosis, None).inspect_err(|why| {
-            warn!(
-                why,
-                "the members report no hash (HashKV), so point-in-time \
-                backups cannot be verified against etcd"
-            );
-        });
+        let chosen =
+            source(self.client().topology().name(), &seen, &diagnosis, None).inspect_err(|why| {
+                warn!(
+                    %why,
+                    "the members report no hash (HashKV), so point-in-time \
+                    backups cannot be verified against etcd"
+                );
+            });
         seen.member(chosen.ok()?.0)?.hash.clone()?.ok()
     }
 
@@ -140,11 +138,17 @@ impl Etcd for Members {
 }
 
 /// Returns the reason why no member serves this client.
-fn why_none(seen: &[MemberObservation]) -> String {
+fn why_none(cluster: &str, seen: &[MemberObservation]) -> BackupError {
     let errors = seen.iter().filter_map(|member| member.read.as_ref().err());
     match errors.min_by_key(|error| !error.kind.denies_access()) {
-        Some(error) if !error.kind.denies_access() => format!("{NONE_HEALTHY}: {error}"),
-        Some(error) => format!("its members {NOT_ASKED}: {error}"),
-        None => format!("its members {NOT_ASKED}: the etcd user lacks a role that reads all keys"),
+        Some(error) if !error.kind.denies_access() => {
+            Distrust::Transient.of(cluster, format!("no member is healthy: {error}"))
+        }
+        Some(error) => not_asked(cluster, "its members", error),
+        None => {
+            let reason =
+                "its members cannot be asked: the etcd user lacks a role that reads all keys";
+            Distrust::ShutOut.of(cluster, reason.to_owned())
+        }
     }
 }

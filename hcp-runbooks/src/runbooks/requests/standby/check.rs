@@ -55,7 +55,7 @@ impl Standby {
         if let Some(unknown) = self.except.iter().find(|name| !names.contains(name)) {
             let text =
                 format!("the store has no cluster {unknown:?} to leave out; correct the name");
-            return Err(stopped(RunbookError::Refused(text)));
+            return Err(stopped(RunbookError::BadArgument(text)));
         }
         let chosen = names.iter().filter(|name| !self.except.contains(*name));
         let checks = chosen.filter_map(|name| Location::parse(name).ok()).filter(|location| {

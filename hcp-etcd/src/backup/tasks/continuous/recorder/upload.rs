@@ -8,6 +8,7 @@ use tokio::time::{Instant, sleep};
 use super::{PERIODS, Recorder};
 use crate::backup::formats::batch::Batch;
 use crate::backup::formats::chain::ChainId;
+use crate::backup::formats::error::damaged;
 use crate::backup::history::catalog::BackupCatalog;
 use crate::backup::store::segments::Sealed;
 use crate::backup::tasks::continuous::resume::Cursor;
@@ -92,10 +93,9 @@ impl Recorder {
         }
         let object = cursor.chain.directory(&self.cluster).to_string();
         let problem = "lacks a file of recorded changes or a backup that was stored earlier, so \
-            some points in time may no longer be restorable; the continuous backup tries to \
-            resume by itself"
-            .to_owned();
-        Err(BackupError::Damaged { object, problem })
+            some points in time may no longer be restorable";
+        Err(damaged(&object, problem)
+            .with_remedy("the continuous backup tries to resume by itself"))
     }
 }
 
