@@ -1,5 +1,14 @@
 //! [`Controller`]: observes a pool, plans, and acts.
 
+pub(super) mod cluster_api;
+pub(super) mod constraints;
+pub(super) mod in_place;
+pub(super) mod lease;
+pub(super) mod objection;
+pub(super) mod observe;
+pub(super) mod revision;
+pub(super) mod status;
+
 use std::error::Error;
 use std::fmt;
 use std::future::ready;
@@ -30,22 +39,19 @@ use k8s_openapi::api::core::v1::Node as KubeNode;
 use serde_json::{Value, json};
 use tokio::sync::Mutex;
 
-use super::evictions::Evictions;
-use super::gate::{Constraints, gate};
-use super::lease::{Leadership, TERM};
+use self::constraints::{Constraints, gate};
+use self::lease::{Leadership, TERM};
+use self::objection::{Objection, disagreement, objection};
+use super::drain::evictions::Evictions;
+use super::drain::nodes::{DrainRules, Nodes, PARALLEL};
+use super::drain::pod_choice::PodChoice;
+use super::drain::tenant;
 use super::machines::AnyProvider;
-use super::nodes::{DrainRules, Nodes, PARALLEL};
-use super::objection::{Objection, disagreement, objection};
-use super::pod_choice::PodChoice;
-use super::{
-    ControllerError, Machine, MachineProvider, Machines, PROGRESSING, STALLED, status, tenant,
-};
+use super::pace::{LONGEST, now, wait};
+use super::{ControllerError, Machine, MachineProvider, Machines, PROGRESSING, STALLED};
 use crate::drain::DrainState;
-use crate::rollout::{self, Action, Observed, Plan, RolloutRule, STRATEGY, Strategy};
+use crate::rollout::{self, Action, Observed, Plan, STRATEGY, Strategy};
 use crate::scale::{self, REPLICAS};
-
-/// The longest time that a pass may take.
-pub(super) const LONGEST: Duration = Duration::from_secs(120);
 
 /// Rolls out the node pools of one hosted cluster.
 ///
@@ -627,33 +633,6 @@ fn outline(metadata: &ObjectMeta, cluster: &str, conditions: &Value) -> Option<N
     let status = json!({ "conditions": conditions.as_array().unwrap_or(&Vec::new()) });
     let pool = json!({ "metadata": metadata, "spec": spec, "status": status });
     serde_json::from_str(&pool.to_string()).ok()
-}
-
-/// The time until the next pass if nothing changes before. The longer pods block a drain, the less often the API server is asked.
-pub(super) fn wait(plan: &Plan, observed: &Observed, now: Timestamp) -> SignedDuration {
-    const SECOND: SignedDuration = SignedDuration::from_secs(1);
-    let drains: Vec<_> =
-        observed.nodes.iter().filter_map(|it| Some((&it.name, it.drain.as_ref()?))).collect();
-    let waits = plan.actions.iter().map(|action| match action {
-        Action::Drain { node, .. } => {
-            let drain = drains.iter().find(|(name, _)| *name == node);
-            drain.map_or(SECOND, |(_, drain)| now.duration_since(drain.started) / 10)
-        }
-        _ => SECOND,
-    });
-    // The watches tell of every change of such a pool, unless it waits for the drains of another one.
-    let is_at_rest = [plan.in_service, observed.nodes.len()] == [plan.wanted; 2]
-        && plan
-            .findings
-            .iter()
-            .all(|finding| !matches!(finding.rule, RolloutRule::DrainLimit { .. }));
-    let idle = SignedDuration::from_secs(if is_at_rest { 300 } else { 10 });
-    waits.min().unwrap_or(idle).clamp(SECOND, idle)
-}
-
-#[expect(clippy::disallowed_methods, reason = "the one place that reads the clock")]
-pub(super) fn now() -> Timestamp {
-    Timestamp::now()
 }
 
 impl fmt::Debug for Controller {

@@ -27,42 +27,22 @@
 //! In the hosted cluster: `list`, `watch`, `patch` for `nodes`, `list` for `pods` and `poddisruptionbudgets`, and `create` for
 //! `pods/eviction` of the core API group.
 
-mod access;
-mod cluster_api;
 mod controller;
-mod cordon;
-mod drain_record;
+mod drain;
 mod error;
-mod evictions;
-mod gate;
-mod gate_server;
-mod in_place;
-mod lease;
 mod machines;
-mod node_drain;
-mod node_gate;
-mod node_rollout;
-mod nodes;
-mod objection;
-mod observe;
-mod outlook;
+mod pace;
 mod pending_write;
-mod placement;
-mod pod_choice;
-mod postponed;
-mod revision;
-mod status;
-mod tenant;
+mod rollout;
 mod versions;
-mod volumes;
 
-pub use cluster_api::ClusterApi;
 pub use controller::Controller;
+pub use controller::cluster_api::ClusterApi;
+pub use controller::observe::{diagnose, observe};
+pub use controller::status::{PROGRESSING, STALLED};
+pub use drain::gate::{Gate, GateError};
+pub use drain::node_drain::{DrainOutcome, DrainPhase, DrainReason, NodeDrain, Precaution};
 pub use error::ControllerError;
 pub use machines::{Machine, MachineProvider, Machines};
-pub use node_drain::{DrainOutcome, DrainPhase, DrainReason, NodeDrain, Precaution};
-pub use node_gate::{Gate, GateError};
-pub use node_rollout::{NodeRollout, NodeStep};
-pub use observe::{diagnose, observe};
 pub use pending_write::PendingWrite;
-pub use status::{PROGRESSING, STALLED};
+pub use rollout::{NodeRollout, NodeStep};
