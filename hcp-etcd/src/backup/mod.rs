@@ -73,10 +73,10 @@
 mod clouds;
 mod formats;
 mod history;
-#[cfg(test)]
-mod simulation;
 mod store;
 pub(crate) mod tasks;
+#[cfg(test)]
+mod tests;
 
 pub use clouds::s3::S3Config;
 pub use formats::ancestry::MassDeletion;

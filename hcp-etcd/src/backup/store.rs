@@ -35,6 +35,7 @@ pub(super) mod restores;
 pub(super) mod scratch;
 pub(super) mod segment;
 pub(super) mod segments;
+mod sign;
 pub(super) mod source;
 mod take;
 mod target;

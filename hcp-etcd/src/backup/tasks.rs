@@ -9,12 +9,12 @@ pub(crate) mod metrics;
 #[cfg(feature = "metrics")]
 pub(super) mod protector;
 pub(super) mod readiness;
-#[cfg(test)]
-mod released;
 pub(crate) mod restore;
 pub(super) mod schedule;
 pub(super) mod scheduler;
 pub(super) mod supervisor;
 pub(super) mod tail;
+#[cfg(test)]
+mod tests;
 mod underway;
 pub(super) mod versions;

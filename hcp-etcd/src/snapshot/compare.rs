@@ -280,8 +280,8 @@ mod tests {
     use proptest::prelude::*;
     use proptest::sample::Index;
 
-    use super::super::forge::{self, bucket, inline, key_value, revision};
     use super::*;
+    use crate::snapshot::tests::forge::{self, bucket, inline, key_value, revision};
 
     /// Creates a database with one key, and with one member in the bucket of this name.
     fn database(members: &[u8]) -> Vec<u8> {

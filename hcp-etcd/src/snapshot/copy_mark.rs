@@ -9,9 +9,10 @@
 use super::SnapshotMember;
 #[cfg(feature = "backup")]
 use super::new_cluster::member_id;
-#[cfg(feature = "backup")]
-use super::restore::FIRST_REVISION_BY_TIME;
 
+/// A revision that each of our restores exceeds, and no etcd reaches by writes.
+#[cfg(feature = "backup")]
+pub(crate) const FIRST_REVISION_BY_TIME: u64 = 1_000_000_000_000;
 /// The last three digits of the revision at which a copy starts. Our other restores start at an even revision.
 const ENDING: u64 = 999;
 /// The number of tokens for one revision. They keep copies of different data apart, and a reader tries all.

@@ -28,8 +28,6 @@ mod error;
 pub(crate) mod etcdutl;
 #[cfg(feature = "backup")]
 pub(crate) mod fold;
-#[cfg(test)]
-mod forge;
 mod hasher;
 #[cfg(feature = "backup")]
 pub(crate) mod import;

@@ -34,9 +34,6 @@ use super::{VerifiedSnapshot, verify};
 pub(crate) const BUMP: u64 = 1_000_000_000;
 /// More writes in a millisecond than any etcd has on average.
 const WRITES: u64 = 2;
-/// A revision that each of our restores exceeds, and no etcd reaches by writes.
-#[cfg(feature = "backup")]
-pub(crate) const FIRST_REVISION_BY_TIME: u64 = 1000 * BUMP;
 /// The file in `member` that names the restore which has made it. etcd ignores the file.
 pub(crate) const MARK: &str = "hcp-restore-1";
 /// The empty file beside [`MARK`] in the data of a copy.

@@ -1,10 +1,12 @@
+pub(super) mod forge;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use proptest::prelude::*;
 
 use super::error::Fault;
-use super::forge::{self, PAGE, bucket, key_value, revision};
+use super::tests::forge::{PAGE, bucket, key_value, revision};
 use super::*;
 
 fn data(name: &str) -> PathBuf {

@@ -117,8 +117,8 @@ impl Branch {
 
 #[cfg(test)]
 mod tests {
-    use super::super::forge::{self, branch, key_value, leaf, revision};
     use super::*;
+    use crate::snapshot::tests::forge::{self, branch, key_value, leaf, revision};
 
     #[test]
     fn halves_have_the_same_size_though_a_child_of_the_root_is_larger() {

@@ -7,7 +7,7 @@ use crate::backup::formats::ancestry::{Ancestry, Cause, Continuity, Evidence, Fo
 use crate::backup::formats::copies::{CopyPair, CopyReason};
 use crate::backup::formats::run::Run;
 use crate::backup::{Backup, Loss, MassDeletion};
-use crate::snapshot::restore::FIRST_REVISION_BY_TIME;
+use crate::snapshot::copy_mark::FIRST_REVISION_BY_TIME;
 
 /// The indexes of the references.
 const PREVIOUS: usize = 0;

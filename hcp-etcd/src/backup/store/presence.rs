@@ -3,10 +3,10 @@
 //! The first write creates the empty file `hcp.store-ID`. The id is in the name, so each user who can
 //! enter the directory can check it, and two writers who race both keep their file.
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::hash::{BuildHasher as _, RandomState};
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tracing::warn;
@@ -14,20 +14,8 @@ use tracing::warn;
 use super::BackupStore;
 use super::directory::restrict;
 use super::remembered::RememberedStore;
+use super::sign::{MARKER_PREFIX, StoreSign};
 use crate::backup::BackupError;
-
-const MARKER_PREFIX: &str = "hcp.store-";
-
-/// The sign by which a store is recognized.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum StoreSign {
-    /// The directory exists, and may be empty.
-    Directory,
-    /// The directory is not empty. Versions before 0.2.0 have written no marker.
-    AnyFile,
-    /// The directory has the marker with this name.
-    Marker(String),
-}
 
 /// The directory of a store, shared by all clones.
 pub(super) struct Presence {
@@ -39,55 +27,6 @@ struct PresenceState {
     sign: StoreSign,
     /// The place where the next write saves the sign for later processes.
     unsaved: Option<RememberedStore>,
-}
-
-impl StoreSign {
-    /// Returns the sign for a store that has a file with this name.
-    pub(super) fn of_file(name: &str) -> Self {
-        match name.strip_prefix(MARKER_PREFIX) {
-            Some(id) if id.len() == 16 && u64::from_str_radix(id, 16).is_ok() => {
-                Self::Marker(name.to_owned())
-            }
-            _ => Self::AnyFile,
-        }
-    }
-
-    fn of_directory(root: &Path) -> Self {
-        let mut found = Self::Directory;
-        for entry in fs::read_dir(root).into_iter().flatten().flatten() {
-            found = Self::of_file(&entry.file_name().to_string_lossy());
-            if found != Self::AnyFile {
-                break;
-            }
-        }
-        found
-    }
-
-    pub(super) fn marker(&self) -> Option<&str> {
-        match self {
-            Self::Marker(name) => Some(name),
-            Self::Directory | Self::AnyFile => None,
-        }
-    }
-
-    /// Fails unless `root` has this sign.
-    pub(super) fn check(&self, root: &Path) -> Result<(), BackupError> {
-        let found = match self {
-            Self::Directory => root.try_exists(),
-            Self::AnyFile => fs::read_dir(root).map(|mut entries| entries.next().is_some()),
-            Self::Marker(name) => root.join(name).try_exists(),
-        };
-        match found {
-            Ok(true) => Ok(()),
-            // The request itself reports that.
-            Err(error) if error.kind() == io::ErrorKind::PermissionDenied => Ok(()),
-            Ok(false) | Err(_) => Err(BackupError::StoreGone {
-                path: root.to_owned(),
-                marker: self.marker().map(str::to_owned),
-                has_other_store: Self::of_directory(root).marker().is_some(),
-            }),
-        }
-    }
 }
 
 impl Presence {

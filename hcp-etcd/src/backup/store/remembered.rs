@@ -9,7 +9,7 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{self, Path, PathBuf};
 
 use super::directory::make_private;
-use super::presence::StoreSign;
+use super::sign::StoreSign;
 use crate::backup::BackupError;
 use crate::backup::formats::pipe::Tally;
 

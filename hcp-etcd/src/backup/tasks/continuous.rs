@@ -7,11 +7,11 @@ mod early_watch;
 mod end;
 mod etcd;
 mod members;
-#[cfg(test)]
-mod model;
 mod recorder;
 mod resume;
 mod session;
+#[cfg(test)]
+mod tests;
 
 pub(super) use self::recorder::{PERIODS, STOP_TIMEOUT, usable_period};
 pub use self::recorder::{Recorder, Recording};

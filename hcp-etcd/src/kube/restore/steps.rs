@@ -307,4 +307,4 @@ fn why_late(view: &SetView, member: &MemberView) -> String {
 }
 
 #[cfg(test)]
-mod released;
+mod tests;

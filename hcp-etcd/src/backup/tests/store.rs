@@ -7,8 +7,7 @@ use std::rc::Rc;
 use hcp_testkit::days::{Inventory, SPARE_HOST, StoredBackup, StoredSegment};
 use jiff::Timestamp;
 
-use super::database::{Database, Write};
-use super::restore::member;
+use super::database::{Database, Write, member};
 use crate::ClusterId;
 use crate::backup::formats::ancestry::Continuity;
 use crate::backup::formats::chain::{Chain, ChainId, SegmentFile};

@@ -2,14 +2,19 @@
 
 use sha2::{Digest, Sha256};
 
-use super::bolt::fnv1a;
+use crate::snapshot::bolt::fnv1a;
 
-pub(super) const PAGE: usize = 4096;
-pub(super) const BRANCH: u16 = 1;
-pub(super) const LEAF: u16 = 2;
+pub(in crate::snapshot) const PAGE: usize = 4096;
+pub(in crate::snapshot) const BRANCH: u16 = 1;
+pub(in crate::snapshot) const LEAF: u16 = 2;
 
 /// Creates a page with these elements, and fills it up to whole pages.
-pub(super) fn page(id: u64, flags: u16, overflow: u32, elements: &[[&[u8]; 3]]) -> Vec<u8> {
+pub(in crate::snapshot) fn page(
+    id: u64,
+    flags: u16,
+    overflow: u32,
+    elements: &[[&[u8]; 3]],
+) -> Vec<u8> {
     let mut bytes = body(id, flags, overflow, elements);
     bytes.resize(PAGE * (1 + overflow as usize), 0);
     bytes
@@ -45,13 +50,13 @@ fn body(id: u64, flags: u16, overflow: u32, elements: &[[&[u8]; 3]]) -> Vec<u8> 
 }
 
 /// Creates a leaf page with ordinary entries.
-pub(super) fn leaf(id: u64, entries: &[(&[u8], &[u8])]) -> Vec<u8> {
+pub(in crate::snapshot) fn leaf(id: u64, entries: &[(&[u8], &[u8])]) -> Vec<u8> {
     let elements: Vec<_> = entries.iter().map(|(key, value)| [&[0; 4][..], key, value]).collect();
     page(id, LEAF, 0, &elements)
 }
 
 /// Creates a branch page.
-pub(super) fn branch(id: u64, children: &[(&[u8], u64)]) -> Vec<u8> {
+pub(in crate::snapshot) fn branch(id: u64, children: &[(&[u8], u64)]) -> Vec<u8> {
     let heads: Vec<_> = children.iter().map(|(_, child)| child.to_le_bytes()).collect();
     let elements: Vec<_> =
         children.iter().zip(&heads).map(|((key, _), head)| [&head[..], key, &[]]).collect();
@@ -59,35 +64,41 @@ pub(super) fn branch(id: u64, children: &[(&[u8], u64)]) -> Vec<u8> {
 }
 
 /// Creates a leaf page with buckets, each with its name and its value.
-pub(super) fn root(id: u64, buckets: &[(&[u8], &[u8])]) -> Vec<u8> {
+pub(in crate::snapshot) fn root(id: u64, buckets: &[(&[u8], &[u8])]) -> Vec<u8> {
     let elements: Vec<_> =
         buckets.iter().map(|(name, value)| [&[1, 0, 0, 0][..], name, value]).collect();
     page(id, LEAF, 0, &elements)
 }
 
 /// Creates the value of a bucket that has its own pages.
-pub(super) fn bucket(root: u64) -> Vec<u8> {
+pub(in crate::snapshot) fn bucket(root: u64) -> Vec<u8> {
     [root.to_le_bytes(), [0; 8]].concat()
 }
 
 /// Creates the value of an inline bucket.
-pub(super) fn inline(entries: &[(&[u8], &[u8])]) -> Vec<u8> {
+pub(in crate::snapshot) fn inline(entries: &[(&[u8], &[u8])]) -> Vec<u8> {
     let elements: Vec<_> = entries.iter().map(|(key, value)| [&[0; 4][..], key, value]).collect();
     [bucket(0), body(0, LEAF, 0, &elements)].concat()
 }
 
 /// Creates a key of bucket `key`.
-pub(super) fn revision(main: u64) -> Vec<u8> {
+pub(in crate::snapshot) fn revision(main: u64) -> Vec<u8> {
     [&main.to_be_bytes()[..], b"_", &[0; 8]].concat()
 }
 
 /// Creates a `mvccpb.KeyValue` with the key `k`, create revision 1 and this `mod_revision`, which must be below 128.
-pub(super) fn key_value(mod_revision: u8) -> Vec<u8> {
+pub(in crate::snapshot) fn key_value(mod_revision: u8) -> Vec<u8> {
     vec![0x0a, 1, b'k', 0x10, 1, 0x18, mod_revision, 0x20, 1, 0x2a, 1, b'v']
 }
 
 /// Creates a meta page.
-pub(super) fn meta(id: u64, page_size: u32, root: u64, pages: u64, txid: u64) -> Vec<u8> {
+pub(in crate::snapshot) fn meta(
+    id: u64,
+    page_size: u32,
+    root: u64,
+    pages: u64,
+    txid: u64,
+) -> Vec<u8> {
     let mut body = 0xED0C_DAED_u32.to_le_bytes().to_vec();
     body.extend(2_u32.to_le_bytes());
     body.extend(page_size.to_le_bytes());
@@ -105,13 +116,13 @@ pub(super) fn meta(id: u64, page_size: u32, root: u64, pages: u64, txid: u64) ->
 }
 
 /// Creates a database of these pages. Their numbers begin with 2, and page 2 contains the root bucket.
-pub(super) fn database(pages: &[Vec<u8>]) -> Vec<u8> {
+pub(in crate::snapshot) fn database(pages: &[Vec<u8>]) -> Vec<u8> {
     let all = pages.concat();
     let count = 2 + (all.len() / PAGE) as u64;
     [meta(0, 4096, 2, count, 9), meta(1, 4096, 2, count, 8), all].concat()
 }
 
 /// Returns the content with its digest, as a member sends it.
-pub(super) fn seal(content: &[u8]) -> Vec<u8> {
+pub(in crate::snapshot) fn seal(content: &[u8]) -> Vec<u8> {
     [content, &Sha256::digest(content)[..]].concat()
 }

@@ -1,4 +1,4 @@
-//! [`Protector`]: stands in for the recorder and the scheduler. `tasks::continuous::model` tests the real recorder.
+//! [`Protector`]: stands in for the recorder and the scheduler. `tasks::continuous::tests` tests the real recorder.
 
 use std::mem::take;
 use std::rc::Rc;

@@ -2,7 +2,7 @@
 
 use hcp_testkit::days::{Choice, Host, Mode, Restore};
 
-use super::database::Database;
+use super::database::{Database, member};
 use super::store::Snapshot;
 use super::world::{Disk, SimulatedWorld};
 use crate::backup::formats::run::{Run, SharedRun};
@@ -15,7 +15,6 @@ use crate::backup::{
     BackupError, DataChoice, DataWarning, Divergence, EarlierDeletion, Moment, RestoreRefusal,
     RestoreRequest,
 };
-use crate::topology::{EtcdUrl, MemberName};
 
 /// The percentages of the work after which a restore has stored its record, and has replaced the data.
 const RECORDED: u32 = 50;
@@ -315,10 +314,6 @@ fn restored_disk(database: Database, run: &Run, is_copy: bool) -> Disk {
     let mut database = database.restored(&hosts_of(run), revision, revision);
     database.is_marked_as_copy = is_copy;
     Disk { database: Some(database), restored: Some(run.began), has_served: false }
-}
-
-pub(super) fn member(host: Host) -> (MemberName, EtcdUrl) {
-    (format!("m{host}").parse().unwrap(), format!("http://host-{host}:2380").parse().unwrap())
 }
 
 fn hosts_of(run: &Run) -> Vec<Host> {

@@ -7,6 +7,7 @@ use hcp_testkit::days::{BIRTH_KEY, Change, Contents, Host, Key, LEASED_KEYS};
 
 use crate::backup::history::survey::{Reference, Survey, Surveyed};
 use crate::snapshot::rows::{self, Row};
+use crate::topology::{EtcdUrl, MemberName};
 
 /// The data of a member, or a snapshot.
 #[derive(Clone, Default, PartialEq)]
@@ -142,4 +143,8 @@ impl Database {
         surveyed.is_marked_as_copy = self.is_marked_as_copy;
         surveyed
     }
+}
+
+pub(super) fn member(host: Host) -> (MemberName, EtcdUrl) {
+    (format!("m{host}").parse().unwrap(), format!("http://host-{host}:2380").parse().unwrap())
 }
