@@ -19,7 +19,6 @@ use crate::{LabelCompat, NameScheme};
 use super::dial::Dialer;
 use super::limits::Limits;
 use super::link::IdleLink;
-use super::routes::OwnRoute;
 use super::tls::TargetTls;
 
 /// The configuration of the proxy, with one [`Endpoint`] for each component.
@@ -31,7 +30,8 @@ pub struct ProxyConfig {
     pub(super) failure_series: FailureSeries,
     pub(super) dialer: Dialer,
     pub(super) default_component: Option<String>,
-    pub(super) routes: Vec<OwnRoute>,
+    /// The routes of the host. Only the service knows their type, because they get the service.
+    pub(super) routes: http::Extensions,
 }
 
 /// The targets of one component, and the rules for their samples.

@@ -64,7 +64,6 @@ mod parameters;
 mod pause;
 mod pem;
 mod pump;
-mod routes;
 mod serve;
 mod service;
 mod sums;

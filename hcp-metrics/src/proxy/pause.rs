@@ -12,8 +12,6 @@ use tokio::io::{AsyncRead, AsyncWrite, BufReader, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::time::{Instant, Sleep, sleep};
 
-use super::dial::Stream;
-
 const PAUSE: Duration = Duration::from_millis(1);
 /// A read of fewer bytes shows that the target is slower than the proxy.
 const SHORT_READ: usize = 32 << 10;
@@ -46,7 +44,7 @@ enum SocketState {
 }
 
 /// Adds the pauses to a connection. TLS belongs on top of the result.
-pub(super) fn pausing(stream: TcpStream) -> impl Stream {
+pub(super) fn pausing(stream: TcpStream) -> impl AsyncRead + AsyncWrite + Send + Unpin {
     let socket = PausingSocket { state: SocketState::Watched(stream), policy: PausePolicy::new() };
     // rustls reads 4 KiB at a time. Without a buffer, each of its reads would count as short.
     BufReader::with_capacity(2 * SHORT_READ, socket)

@@ -1,5 +1,7 @@
 //! The HTTP service.
 
+mod routes;
+
 use std::convert::Infallible;
 use std::fmt;
 use std::future::Future;
@@ -31,7 +33,6 @@ use super::many::Round;
 use super::metrics::ProxyMetrics;
 use super::parameters;
 use super::pump::{Ask, Pump};
-use super::routes;
 
 /// A scrape proxy that applies relabel rules between Prometheus and its targets.
 ///

@@ -17,31 +17,31 @@ const MOST_FAMILIES: usize = 5;
 
 /// The effects of one rule on the samples seen so far.
 #[derive(Debug, Default)]
-pub(in super::super) struct RuleTally {
+pub(crate) struct RuleTally {
     /// The number of samples that no earlier rule has dropped.
-    pub(in super::super) reached: u64,
+    pub(crate) reached: u64,
     /// The number of these samples that the rule matches or changes.
-    pub(in super::super) matched: u64,
+    pub(crate) matched: u64,
     /// The numbers of matching samples that earlier rules have dropped, by the index of the earlier rule.
-    pub(in super::super) hidden: BTreeMap<usize, u64>,
+    pub(crate) hidden: BTreeMap<usize, u64>,
     /// The alternatives that have matched nothing yet.
-    pub(in super::super) pending: Vec<(Alternative, Pattern)>,
+    pub(crate) pending: Vec<(Alternative, Pattern)>,
     /// The samples that match in the form of the payload, but not in the form of Prometheus 3.
-    pub(in super::super) stops: Forms,
+    pub(crate) stops: Forms,
     /// The samples that match in the form of Prometheus 3, but not in the form of the payload.
-    pub(in super::super) starts: Forms,
-    pub(in super::super) emptied: Families,
+    pub(crate) starts: Forms,
+    pub(crate) emptied: Families,
     /// Histograms that lose all buckets, and keep other samples.
-    pub(in super::super) without_buckets: Families,
+    pub(crate) without_buckets: Families,
     /// Histograms that lose the bucket `+Inf`, and keep other buckets.
-    pub(in super::super) without_last_bucket: Families,
-    pub(in super::super) collided: Families,
+    pub(crate) without_last_bucket: Families,
+    pub(crate) collided: Families,
     /// The families in `collided` that can be summed.
-    pub(in super::super) summable: BTreeSet<String>,
+    pub(crate) summable: BTreeSet<String>,
     /// Families whose series get the name of a summed family.
-    pub(in super::super) renamed_into_sums: Families,
+    pub(crate) renamed_into_sums: Families,
     /// Families with a series that fails the whole scrape.
-    pub(in super::super) refused: Families,
+    pub(crate) refused: Families,
     value: String,
     /// The last tested value, and `true` if it matched.
     last: Option<(String, bool)>,
@@ -49,15 +49,15 @@ pub(in super::super) struct RuleTally {
 
 /// Samples with a bound that Prometheus 2 and 3 write differently.
 #[derive(Debug, Default)]
-pub(in super::super) struct Forms {
-    pub(in super::super) samples: u64,
+pub(crate) struct Forms {
+    pub(crate) samples: u64,
     /// The bounds in the form of the payload.
-    pub(in super::super) bounds: BTreeSet<String>,
+    pub(crate) bounds: BTreeSet<String>,
 }
 
 /// Metric families that a rule affects.
 #[derive(Debug, Default)]
-pub(in super::super) struct Families {
+pub(crate) struct Families {
     count: usize,
     samples: u64,
     /// The names of the first families.
@@ -80,7 +80,7 @@ impl Families {
     }
 
     /// Returns `a, b, c, d, e and 7 more (samples: 812)`, or `None` without families.
-    pub(in super::super) fn describe(&self) -> Option<String> {
+    pub(crate) fn describe(&self) -> Option<String> {
         let more = match self.count - self.examples.len() {
             0 => String::new(),
             more => format!(" and {more} more"),

@@ -1,20 +1,19 @@
 //! The routes that a host adds to the proxy, such as the metrics of its process.
 
-use std::fmt;
 use std::sync::Arc;
 
 use http::header::ALLOW;
 use http::request::Parts;
 use http::{HeaderValue, Method, Response, StatusCode};
 
-use super::body::ProxyBody;
-use super::config::ProxyConfig;
-use super::service::{ClientCertificate, ProxyService, plain};
+use super::{ClientCertificate, ProxyService, plain};
+use crate::proxy::body::ProxyBody;
+use crate::proxy::config::ProxyConfig;
 
 type Handler = dyn Fn(&ProxyService) -> Response<String> + Send + Sync;
 
 #[derive(Clone)]
-pub(super) struct OwnRoute {
+struct OwnRoute {
     method: Method,
     path: String,
     handler: Arc<Handler>,
@@ -30,7 +29,11 @@ impl ProxyConfig {
         path: impl Into<String>,
         handler: impl Fn(&ProxyService) -> Response<String> + Send + Sync + 'static,
     ) -> Self {
-        self.routes.push(OwnRoute { method, path: path.into(), handler: Arc::new(handler) });
+        self.routes.get_or_insert_default::<Vec<OwnRoute>>().push(OwnRoute {
+            method,
+            path: path.into(),
+            handler: Arc::new(handler),
+        });
         self
     }
 }
@@ -41,7 +44,8 @@ pub(super) fn answer(
     config: &ProxyConfig,
     head: &Parts,
 ) -> Option<Response<ProxyBody>> {
-    let route = config.routes.iter().find(|route| route.path == head.uri.path())?;
+    let route =
+        config.routes.get::<Vec<OwnRoute>>()?.iter().find(|route| route.path == head.uri.path())?;
     if config.client_certificate_required {
         head.extensions.get::<ClientCertificate>()?;
     }
@@ -52,10 +56,4 @@ pub(super) fn answer(
     let mut refusal = plain(StatusCode::METHOD_NOT_ALLOWED, &text);
     refusal.headers_mut().insert(ALLOW, HeaderValue::try_from(route.method.as_str()).ok()?);
     Some(refusal)
-}
-
-impl fmt::Debug for OwnRoute {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {}", self.method, self.path)
-    }
 }
