@@ -2,7 +2,6 @@
 
 mod archive;
 mod collect;
-pub(crate) mod completeness;
 mod index;
 mod known;
 mod outline;

@@ -26,7 +26,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::Client;
 use kube::api::{Api, ApiResource, DynamicObject, ListParams, ObjectMeta, PostParams};
 
-use crate::dump::redact;
+use hcp_core::redact;
 
 /// The status finds its Events by this source.
 pub(crate) const COMPONENT: &str = "hcp";

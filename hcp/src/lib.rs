@@ -103,10 +103,18 @@ pub mod scaling;
 #[cfg(feature = "alert-gate")]
 pub mod usage;
 
+#[cfg(feature = "dump")]
+mod completeness;
+#[cfg(feature = "runtime")]
+mod config;
 #[cfg(any(feature = "dump", feature = "runtime"))]
 mod html;
 #[cfg(feature = "runtime")]
+mod readers;
+#[cfg(feature = "runtime")]
 mod scraping;
+#[cfg(feature = "runtime")]
+mod status;
 
 pub use hcp_core as core;
 #[cfg(feature = "etcd")]

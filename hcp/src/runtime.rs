@@ -33,22 +33,18 @@
 //! Clusters may come and go. Any number of replicas may run: for each cluster, one of them acts, and all of them know the state.
 //! What fails is started again after a pause, and the status page names the reason.
 
-// `read` fills observations, `status` judges them, `tasks` keeps them fresh and does the work, and
-// `http` shows the result. A `StatusQuery` uses only the first two.
-mod cluster;
-mod config;
-pub(crate) mod files;
-mod http;
+// `tasks` keeps the observations of `crate::readers` fresh and does the work, and `http` shows their status.
+// Tests of the status look at its page.
+pub(crate) mod http;
 mod limit;
-mod query;
-mod read;
-mod status;
 mod tasks;
 #[cfg(test)]
 #[path = "runtime/tests/log.rs"]
 mod test_log;
 mod unfinished;
 
+use crate::readers::Error;
+use crate::readers::live::operators;
 use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -76,9 +72,6 @@ use self::http::metrics::StatusMetrics;
 use self::http::routes::{Live, Routes};
 use self::http::store_probe::StoreProbe;
 use self::limit::{Priority, RequestLimit};
-use self::read::details::Inspection;
-use self::status::command::KnownStore;
-use self::status::problem::Scope;
 use self::tasks::actions::Recorder;
 use self::tasks::board::Board;
 use self::tasks::cause_log::CauseLog;
@@ -88,23 +81,24 @@ use self::tasks::proxy::FleetProxy;
 use self::tasks::supervisor::{Owner, Work, droppable, supervise};
 use self::tasks::watch::{REQUEST_TIMEOUT, heartbeat, watch};
 use self::tasks::{surroundings, volumes};
+use crate::readers::live::details::Inspection;
+use crate::status::command::KnownStore;
+use crate::status::problem::Scope;
 
-pub use self::config::{
+pub use self::unfinished::UnfinishedWork;
+pub use crate::config::{
     BackupRule, Config, ConfigError, EtcdConfig, InsideConfig, MetricsConfig, MetricsProxyConfig,
     PoolRule, RepairRule, StandbyConfig, StoreConfig,
 };
-pub use self::files::{DumpFiles, DumpFilesError};
-pub use self::query::{StatusError, StatusQuery};
-pub use self::status::{
+pub use crate::incidents::{Reason, Severity};
+pub use crate::readers::files::{DumpFiles, DumpFilesError};
+pub use crate::readers::query::{StatusError, StatusQuery};
+pub use crate::status::{
     Acceptance, AcceptedProblem, ActionStatus, BackupStatus, ClusterObservation, ClusterStatus,
     EtcdSetup, EtcdStatus, EtcdUsage, FleetObservation, FleetStatus, MemberStatus, NotChecked,
     Omission, Part, PoolStatus, ProblemEvidence, ProblemStatus, RecoveryStatus, Seen, Share,
     SharedProblem, StandbyStatus, StatusNotice, UserView,
 };
-pub use self::unfinished::UnfinishedWork;
-pub use crate::incidents::{Reason, Severity};
-
-type Error = Box<dyn std::error::Error + Send + Sync>;
 
 /// The time for one request behind the page of a cluster. Its script gives up after ten seconds.
 const PAGE_STEP: Duration = Duration::from_secs(3);
@@ -418,7 +412,7 @@ fn fleet_tasks(
     let named = |name: &str| Scope::Task(name.to_owned());
     [
         (named("heartbeat"), task(urgent_client, board, asking)),
-        (read::operators::scope(), task(client, board, surroundings::follow_operators)),
+        (operators::scope(), task(client, board, surroundings::follow_operators)),
         (named("nodes"), task(client, board, surroundings::follow_nodes)),
         (named("certificates"), task(client, board, surroundings::follow_own_certificates)),
         (named("events"), task(client, board, surroundings::follow_warnings)),

@@ -9,9 +9,9 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use hcp_core::jiff::Timestamp;
 
-use super::completeness::{self, Completeness};
 use super::index::{Finding, Page, Table, Verdict};
 use super::{Gap, Report, redact};
+use crate::completeness::{self, Completeness};
 
 /// The highest number of findings in a table.
 const FINDINGS: usize = 10_000;

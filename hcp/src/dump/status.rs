@@ -13,8 +13,8 @@ use super::collect::Source;
 use super::index::Verdict;
 use super::redact::LogRedactor;
 use crate::causes::causes;
-use crate::runtime::DumpFiles;
-use crate::runtime::files::etcd;
+use crate::readers::files::DumpFiles;
+use crate::readers::files::etcd;
 
 /// The time for the probe, besides that of the collection.
 const PROBE: Duration = Duration::from_secs(60);

@@ -21,9 +21,8 @@ use tower::service_fn;
 use tracing::warn;
 
 use self::metrics::RequestMetrics;
+use crate::config::LOWEST_LIMIT;
 
-/// The lowest limit. With fewer requests a second, one probe would exceed [`LONGEST_WAIT`].
-pub(crate) const LOWEST_LIMIT: u32 = 10;
 /// The longest wait of a request. A request that would wait longer exceeds the limit instead.
 const LONGEST_WAIT: Duration = Duration::from_millis(500);
 /// A wait for a turn that is this long is logged, at most once in [`WARNING_INTERVAL`].

@@ -12,8 +12,8 @@ use crate::released::ids::{EVENTS, kinds};
 const SECTIONS: &[(&str, &str, &str)] = &[
     ("runtime::Reason", "Status: reasons of problems", "hcp/src/incidents/reason.rs"),
     ("runtime::Severity", "Status: severities", "hcp/src/incidents/reason.rs"),
-    ("runtime::Part", "Status: checks that can be missing", "hcp/src/runtime/status/seen.rs"),
-    ("runtime::Omission", "Status: why a check is missing", "hcp/src/runtime/status/seen.rs"),
+    ("runtime::Part", "Status: checks that can be missing", "hcp/src/status/seen.rs"),
+    ("runtime::Omission", "Status: why a check is missing", "hcp/src/status/seen.rs"),
     ("runtime::Event", "Events of serve", ""),
     ("runbooks::Reason", "Restore, move and recovery: refusals, waits and warnings", "hcp-runbooks/src/runbooks/data/reason"),
     ("etcd::ClusterState", "etcd: states of a cluster", "hcp-etcd/src/diagnosis/mod.rs"),

@@ -1,7 +1,7 @@
 //! Chooses one line of a termination message, which is the end of a log.
 
-use crate::dump::redact;
 use crate::incidents::words::quote;
+use hcp_core::redact;
 
 /// The number of bytes that the kubelet keeps of the end of a log.
 const LOG_TAIL: usize = 2048;

@@ -8,6 +8,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::host;
 use super::routes::Routes;
+use crate::readers::files::DumpFiles;
 
 /// Answers requests until `stop` is cancelled. `hosts` are the DNS names of the page.
 pub(crate) async fn serve(
@@ -26,4 +27,21 @@ pub(crate) async fn serve(
         }
     });
     stop.run_until_cancelled(serving).await;
+}
+
+impl DumpFiles {
+    /// Serves the status page for these files until `stop` is cancelled.
+    pub async fn serve(self, listener: TcpListener, stop: CancellationToken) {
+        self.serve_as(Vec::new(), listener, stop).await;
+    }
+
+    /// Does the same, and also answers to these [DNS names](crate::runtime::Config::page_hosts).
+    pub async fn serve_as(
+        self,
+        hosts: Vec<String>,
+        listener: TcpListener,
+        stop: CancellationToken,
+    ) {
+        serve(listener, Routes::Files(self.judge().into()).into(), hosts, stop).await;
+    }
 }

@@ -13,9 +13,10 @@ use tokio_util::sync::CancellationToken;
 
 use super::routes::{Routes, TEXT, response};
 use crate::causes::causes;
-use crate::runtime::status::problem::Scope;
+use crate::readers::Error;
 use crate::runtime::tasks::supervisor::Work;
-use crate::runtime::{ConfigError, Error, MetricsConfig};
+use crate::runtime::{ConfigError, MetricsConfig};
+use crate::status::problem::Scope;
 
 #[derive(Clone)]
 pub(crate) struct MetricsListener {

@@ -9,8 +9,8 @@ use prometheus_client::collector::Collector;
 use prometheus_client::encoding::DescriptorEncoder;
 use prometheus_client::metrics::MetricType::Gauge;
 
-use crate::runtime::status::FleetStatus;
 use crate::runtime::tasks::board::Board;
+use crate::status::FleetStatus;
 
 pub(crate) struct StatusMetrics(pub(crate) Arc<Board>);
 

@@ -9,9 +9,9 @@ use prometheus_client::registry::Registry;
 
 use super::page::{self, Filter};
 use super::store_probe::StoreProbe;
-use crate::runtime::read::details::Inspection;
-use crate::runtime::status::FleetStatus;
+use crate::readers::live::details::Inspection;
 use crate::runtime::tasks::board::Board;
+use crate::status::FleetStatus;
 
 const HTML: &str = "text/html; charset=utf-8";
 pub(super) const TEXT: &str = "text/plain";

@@ -22,11 +22,11 @@ use tracing::{info, warn};
 use super::board::Board;
 use super::cause_log::CauseLog;
 use crate::causes::causes;
-use crate::dump::redact;
 use crate::events::COMPONENT;
-use crate::runtime::cluster::Cluster;
-use crate::runtime::status::words::{backup_time, contents, size};
-use crate::runtime::status::{ActionStatus, RECENT_ACTIONS};
+use crate::status::cluster::Cluster;
+use crate::status::words::{backup_time, contents, size};
+use crate::status::{ActionStatus, RECENT_ACTIONS};
+use hcp_core::redact;
 
 /// The number of Events that may wait for the API server. No action waits for its Event.
 const QUEUE: usize = 10_000;

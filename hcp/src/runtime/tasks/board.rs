@@ -16,17 +16,17 @@ use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use tokio::sync::watch::Receiver;
 
 use crate::causes::causes;
+use crate::config::Config;
 use crate::incidents::certificates::{self, Certificate};
 use crate::runtime::UnfinishedWork;
-use crate::runtime::cluster::{cluster_of, id};
-use crate::runtime::config::Config;
-use crate::runtime::status::command::KnownStore;
-use crate::runtime::status::fleet::Surroundings;
-use crate::runtime::status::problem::{Problem, Scope};
-use crate::runtime::status::row::EtcdWatch;
-use crate::runtime::status::rules::Rules;
-use crate::runtime::status::user_view::{UserView, expected_nodes};
-use crate::runtime::status::{ActionStatus, ClusterObservation, EtcdSetup, FleetObservation, Seen};
+use crate::status::cluster::{cluster_of, id};
+use crate::status::command::KnownStore;
+use crate::status::fleet::Surroundings;
+use crate::status::problem::{Problem, Scope};
+use crate::status::row::EtcdWatch;
+use crate::status::rules::Rules;
+use crate::status::user_view::{UserView, expected_nodes};
+use crate::status::{ActionStatus, ClusterObservation, EtcdSetup, FleetObservation, Seen};
 
 /// The state of all hosted clusters.
 pub(crate) struct Board {

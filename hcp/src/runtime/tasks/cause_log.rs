@@ -10,9 +10,9 @@ use tokio_util::sync::CancellationToken;
 use tracing::{debug, warn};
 
 use crate::causes::causes;
-use crate::dump::redact;
 use crate::incidents::words::some_of;
-use crate::runtime::cluster::Cluster;
+use crate::status::cluster::Cluster;
+use hcp_core::redact;
 
 /// The highest number of clusters whose warnings about one cause are logged one by one.
 const FEW_CLUSTERS: usize = 3;

@@ -13,7 +13,7 @@ use tokio::time::Instant;
 use super::actions::Recorder;
 use super::board::Board;
 use super::cause_log::CauseLog;
-use crate::runtime::config::Config;
+use crate::config::Config;
 use crate::runtime::limit::RequestLimit;
 
 /// The time after which the settings of the HyperShift operator are read again.

@@ -11,8 +11,8 @@ use serde_json::Value;
 use tower::service_fn;
 
 use super::actions::Recorder;
-use crate::runtime::Error;
-use crate::runtime::cluster::Cluster;
+use crate::readers::Error;
+use crate::status::cluster::Cluster;
 
 // The stored form of a drain, which is frozen.
 const STARTED: &str = "hcp-nodepool/drain-started";

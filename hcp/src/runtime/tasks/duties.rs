@@ -16,10 +16,10 @@ use super::context::Context;
 use super::etcd::EtcdTask;
 use super::pools;
 use super::supervisor::{Owner, Work, droppable, supervise};
-use crate::runtime::cluster::{Cluster, id};
-use crate::runtime::config::Config;
-use crate::runtime::status::objects::is_in_runbook;
-use crate::runtime::status::problem::Scope;
+use crate::config::Config;
+use crate::status::cluster::{Cluster, id};
+use crate::status::objects::is_in_runbook;
+use crate::status::problem::Scope;
 
 /// A task of a cluster. A number is the index of its rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

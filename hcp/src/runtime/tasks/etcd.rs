@@ -18,14 +18,14 @@ use tokio_util::sync::CancellationToken;
 
 use super::context::{Context, HEAD_START, REPAIRER_MAX_AGE};
 use super::prober::Prober;
-use crate::runtime::Error;
-use crate::runtime::cluster::Cluster;
-use crate::runtime::config::{BackupRule, RepairRule};
+use crate::config::{BackupRule, RepairRule};
+use crate::readers::Error;
+use crate::readers::live::{etcd_setup, monitor};
 use crate::runtime::limit::Job;
-use crate::runtime::read::{etcd_setup, monitor};
-use crate::runtime::status::Seen;
-use crate::runtime::status::problem::Scope;
-use crate::runtime::status::row::EtcdWatch;
+use crate::status::Seen;
+use crate::status::cluster::Cluster;
+use crate::status::problem::Scope;
+use crate::status::row::EtcdWatch;
 
 /// The number of probes between two looks at the claims and certificates. That is half an hour by default.
 const SETUP_EVERY: u32 = 60;

@@ -17,13 +17,13 @@ use tokio::time::{Instant, sleep};
 
 use super::board::Board;
 use super::supervisor::{Work, droppable};
+use crate::config::Config;
 use crate::kubeconfig::INTERNAL;
-use crate::runtime::Error;
-use crate::runtime::cluster::{Cluster, id};
-use crate::runtime::config::Config;
-use crate::runtime::read::{hosted, user_view};
-use crate::runtime::status::problem::Scope;
-use crate::runtime::status::{Omission, Seen, UserView};
+use crate::readers::Error;
+use crate::readers::live::{hosted, user_view};
+use crate::status::cluster::{Cluster, id};
+use crate::status::problem::Scope;
+use crate::status::{Omission, Seen, UserView};
 
 /// A check takes about four seconds, so this is enough for 1,000 clusters in ten minutes.
 const PARALLEL: usize = 8;

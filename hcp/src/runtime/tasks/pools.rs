@@ -18,10 +18,10 @@ use super::actions::Recorder;
 use super::context::Context;
 use super::drains;
 use crate::hosted_api;
-use crate::runtime::Error;
-use crate::runtime::cluster::Cluster;
+use crate::readers::Error;
 use crate::runtime::limit::Job;
-use crate::runtime::status::problem::Scope;
+use crate::status::cluster::Cluster;
+use crate::status::problem::Scope;
 
 /// The time after which the kubeconfig is read again.
 const RENEWAL: Duration = Duration::from_secs(5 * 60);

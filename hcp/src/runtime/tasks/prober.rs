@@ -16,9 +16,9 @@ use tokio::sync::Mutex;
 use tokio::time::{sleep, timeout};
 
 use super::context::{Context, HEAD_START};
-use crate::runtime::cluster::Cluster;
-use crate::runtime::read::monitor::{Knowledge, REFUSAL};
-use crate::runtime::status::etcd::unprobed;
+use crate::readers::live::monitor::{Knowledge, REFUSAL};
+use crate::status::cluster::Cluster;
+use crate::status::etcd::unprobed;
 
 /// Repeats the observation of a healthy etcd while its health checks pass. If a member could not be asked, it probes again.
 pub(crate) struct Prober {

@@ -15,7 +15,7 @@ use tokio::time::{sleep, timeout};
 
 pub(crate) use self::fleet::FleetProxy;
 use super::watch::REQUEST_TIMEOUT;
-use crate::runtime::Error;
+use crate::readers::Error;
 use crate::runtime::Runtime;
 
 /// The time after which the configuration is read again.

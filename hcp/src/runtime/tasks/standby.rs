@@ -10,11 +10,11 @@ use tokio::time::sleep;
 
 use super::board::Board;
 use super::supervisor::{Work, droppable};
-use crate::dump::redact;
+use crate::config::StandbyConfig;
 use crate::runbooks::{ClusterReadiness, ReadinessState, Standby};
-use crate::runtime::config::StandbyConfig;
-use crate::runtime::status::problem::Scope;
-use crate::runtime::status::{RecoveryStatus, StandbyStatus};
+use crate::status::problem::Scope;
+use crate::status::{RecoveryStatus, StandbyStatus};
+use hcp_core::redact;
 
 const MAX_DATA_LOSS: Duration = Duration::from_secs(26 * 60 * 60);
 

@@ -14,10 +14,10 @@ use tracing::warn;
 use super::board::Board;
 use super::cause_log::CauseLog;
 use crate::causes::causes;
-use crate::dump::redact;
-use crate::runtime::Error;
-use crate::runtime::cluster::Cluster;
-use crate::runtime::status::problem::Scope;
+use crate::readers::Error;
+use crate::status::cluster::Cluster;
+use crate::status::problem::Scope;
+use hcp_core::redact;
 
 /// The pauses after failures in a row.
 const BACKOFF: ExponentialBuilder = ExponentialBuilder::new()

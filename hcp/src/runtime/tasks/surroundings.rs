@@ -12,11 +12,11 @@ use kube::{Api, Client};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::board::Board;
-use crate::runtime::Error;
-use crate::runtime::cluster::id;
-use crate::runtime::read::{events, free_space, nodes, operators, own_certificates};
-use crate::runtime::status::Seen;
-use crate::runtime::status::fleet::NotablePods;
+use crate::readers::Error;
+use crate::readers::live::{events, free_space, nodes, operators, own_certificates};
+use crate::status::Seen;
+use crate::status::cluster::id;
+use crate::status::fleet::NotablePods;
 
 /// The pause between two lists of all operators, and of all nodes.
 const OPERATORS_EVERY: Duration = Duration::from_secs(60);

@@ -11,9 +11,10 @@ use tokio::time::{sleep, timeout};
 
 use super::actions::Recorder;
 use super::supervisor::{Work, droppable};
-use crate::runtime::cluster::Cluster;
-use crate::runtime::status::problem::Scope;
-use crate::runtime::{Config, Error, RepairRule, Runtime};
+use crate::readers::Error;
+use crate::runtime::{Config, RepairRule, Runtime};
+use crate::status::cluster::Cluster;
+use crate::status::problem::Scope;
 
 /// The longest time for which a new volume is not protected.
 const INTERVAL: Duration = Duration::from_secs(60);

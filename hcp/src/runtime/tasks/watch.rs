@@ -22,10 +22,10 @@ use tracing::warn;
 
 use super::board::Board;
 use crate::causes::causes;
-use crate::runtime::Error;
-use crate::runtime::cluster::id;
-use crate::runtime::read::objects::{Kind, scope_of, slim};
-use crate::runtime::status::problem::Scope;
+use crate::readers::Error;
+use crate::readers::live::objects::{Kind, scope_of, slim};
+use crate::status::cluster::id;
+use crate::status::problem::Scope;
 
 /// The time in which the Kubernetes API must answer. It gives up a request at this time itself.
 pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);

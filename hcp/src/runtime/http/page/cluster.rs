@@ -7,8 +7,8 @@ use maud::{Markup, html};
 use super::frame::{accepted, advice, badge, frame, gaps, problem, table};
 use super::upgrade::upgrade;
 use crate::incidents::Severity;
-use crate::runtime::status::words::{UNKNOWN_AGE, age, contents, or_dash, size};
-use crate::runtime::status::{ClusterStatus, EtcdStatus, FleetStatus, PoolStatus};
+use crate::status::words::{UNKNOWN_AGE, age, contents, or_dash, size};
+use crate::status::{ClusterStatus, EtcdStatus, FleetStatus, PoolStatus};
 
 /// The highest number of boxes in the picture of a pool. In a larger pool, a box stands for several nodes.
 const BOXES: u32 = 40;

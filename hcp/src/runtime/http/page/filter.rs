@@ -2,7 +2,7 @@
 
 use percent_encoding::percent_decode_str;
 
-use crate::runtime::status::ClusterStatus;
+use crate::status::ClusterStatus;
 
 pub(crate) struct Filter {
     /// Words that must all appear in the name, the summaries or the problems of a cluster.

@@ -6,8 +6,8 @@ use maud::{Markup, html};
 use super::filter::Filter;
 use super::frame::{accepted, advice, badge, card, frame, gaps, problem, table};
 use crate::incidents::Severity;
-use crate::runtime::status::words::{age, or_dash};
-use crate::runtime::status::{FleetStatus, SharedProblem, StandbyStatus};
+use crate::status::words::{age, or_dash};
+use crate::status::{FleetStatus, SharedProblem, StandbyStatus};
 
 /// The highest numbers of clusters and of problems on the page. The filter finds the others.
 const CLUSTERS: usize = 1000;

@@ -6,8 +6,8 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use crate::incidents::Severity;
 use crate::incidents::words::span;
-use crate::runtime::status::evidence::SHOWN;
-use crate::runtime::status::{AcceptedProblem, FleetStatus, ProblemEvidence, ProblemStatus};
+use crate::status::evidence::SHOWN;
+use crate::status::{AcceptedProblem, FleetStatus, ProblemEvidence, ProblemStatus};
 
 /// The number of objects that are listed below a message.
 const LISTED: usize = 12;

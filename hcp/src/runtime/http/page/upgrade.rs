@@ -5,7 +5,7 @@ use maud::{Markup, html};
 
 use super::frame::{badge, table};
 use crate::incidents::Severity;
-use crate::runtime::status::words::or_dash;
+use crate::status::words::or_dash;
 
 pub(super) fn upgrade(progress: &UpgradeProgress) -> Markup {
     html! {

@@ -23,13 +23,14 @@ use tokio::time::{sleep, timeout};
 
 use super::rules::ProxyRules;
 use crate::causes::causes;
-use crate::dump::redact;
-use crate::runtime::cluster::Cluster;
-use crate::runtime::status::problem::Scope;
+use crate::readers::Error;
 use crate::runtime::tasks::board::Board;
 use crate::runtime::tasks::supervisor::{Work, droppable};
-use crate::runtime::{ConfigError, Error, MetricsProxyConfig};
+use crate::runtime::{ConfigError, MetricsProxyConfig};
 use crate::scraping::{Cause, Found, PodTarget, dialer, find_targets};
+use crate::status::cluster::Cluster;
+use crate::status::problem::Scope;
+use hcp_core::redact;
 
 /// The number of control planes that are read at the same time, and the time for each.
 const PARALLEL_READS: usize = 8;

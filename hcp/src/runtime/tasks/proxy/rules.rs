@@ -12,7 +12,7 @@ use hcp_metrics::proxy::Endpoint;
 use hcp_metrics::relabel::{Action, CompileError, Rule, Rules};
 use hcp_metrics::sets::{Component, SreConfig};
 
-use crate::runtime::Error;
+use crate::readers::Error;
 use crate::scraping::{PodTarget, TARGET_LABELS};
 
 /// The compiled lists. All control planes share them.
