@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::files::{assign, named_lists};
+use super::assignment::{assign, named_lists};
 use super::scrape::Scrape;
 use super::trials::{JobRules, Lists, Setup};
 use crate::files::{RuleFiles, RuleList};

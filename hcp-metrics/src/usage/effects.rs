@@ -1,10 +1,12 @@
 //! The effect of one list of rules on one selector: in the payloads, or else on later series.
 
-use super::forecast::{Forecast, Risk};
-use super::harm::{Damage, Harm};
+use super::damage::Damage;
+use super::forecast::Forecast;
+use super::harm::Harm;
 use super::merged_jobs::MergedJobs;
 use super::outcome::Outcome;
 use super::possible::Languages;
+use super::risk::Risk;
 use super::scrape::Scrape;
 use super::selector::Selector;
 use super::target_change;

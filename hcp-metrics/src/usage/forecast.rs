@@ -6,9 +6,11 @@ use regex_syntax::escape;
 
 use super::harm::{Harm, change};
 use super::possible::{Languages, Origin, Possible};
+use super::risk::Risk;
 use super::rule_change::RuleChange;
-use super::scrape::{Metric, Scrape, first_word};
+use super::scrape::{Scrape, first_word};
 use super::selector::Selector;
+use super::series::Metric;
 use super::trace::{Suspicion, Trace, Tracer};
 use super::undecided::Doubt;
 use super::values::Values;
@@ -22,13 +24,6 @@ pub(super) struct Forecast<'a> {
     tracer: Tracer<'a>,
     languages: &'a Languages,
     change: Option<RuleChange<'a>>,
-}
-
-/// A rule that is not known to be harmless. Certain harm sorts first.
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Risk {
-    Harm { rule: usize, harm: Harm, example: Option<String> },
-    Doubt { rule: usize, doubt: Doubt },
 }
 
 impl<'a> Forecast<'a> {

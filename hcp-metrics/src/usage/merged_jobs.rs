@@ -2,8 +2,8 @@
 //!
 //! Any query about such a target is at risk, because a receiver can refuse a whole batch with equal series.
 
-use super::forecast::Risk;
 use super::harm::stages;
+use super::risk::Risk;
 use super::scrape::Scrape;
 use super::selector::Selector;
 use super::undecided::Doubt;

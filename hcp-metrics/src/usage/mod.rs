@@ -21,9 +21,11 @@
 //! ```
 
 #[cfg(feature = "files")]
+mod assignment;
 mod base;
 mod breaks;
 mod check;
+mod damage;
 mod derive;
 mod effects;
 mod error;
@@ -47,6 +49,7 @@ mod promql;
 mod query;
 mod query_log;
 mod read;
+mod risk;
 mod rule_change;
 mod scrape;
 mod selector;

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::harm::{Harm, stages};
-use super::scrape::{Metric, Scrape};
+use super::scrape::Scrape;
+use super::series::Metric;
 use crate::exposition::{Collisions, Occurrence, Sums, refusal};
 use crate::job::{Discovery, ExceededLimit, LimitAmounts, ScrapeLimit};
 use crate::label::{LabelCompat, Labels, METRIC_NAME, NameScheme};

@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::scrape::{Metric, Scrape};
+use super::scrape::Scrape;
+use super::series::Metric;
 use super::series::MetricsBuilder;
 use crate::exposition::MetricKind;
 use crate::job::{Discovery, Job, LimitAmounts, REPORT_SERIES, Target};

@@ -6,8 +6,9 @@ use std::rc::Rc;
 
 use regex_syntax::escape;
 
-use super::scrape::{Metric, Scrape};
+use super::scrape::Scrape;
 use super::selector::{Matcher, Selector};
+use super::series::Metric;
 use super::values::Values;
 use crate::label::{Labels, METRIC_NAME};
 use crate::lint::language::Language;

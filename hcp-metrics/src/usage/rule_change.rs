@@ -1,8 +1,8 @@
 //! Tells the rules that are new for some series from the rules that the base has, too.
 
-use super::forecast::Risk;
 use super::harm::Harm;
 use super::possible::Possible;
+use super::risk::Risk;
 use super::trace::{Trace, Tracer};
 use super::undecided::Doubt;
 use crate::label::METRIC_NAME;

@@ -1,12 +1,12 @@
 //! The series that a component exposes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::Bound;
 use std::sync::Arc;
 
 use super::error::UsageError;
 use super::selector::Selector;
-use super::series::{MetricsBuilder, SeriesList};
+use super::series::{Metric, MetricsBuilder};
 use crate::exposition::{
     ExpositionError, Format, MetricKind, SampleStream, StreamedSample, TargetLabels,
 };
@@ -64,20 +64,6 @@ pub(super) struct ScrapeReader {
     compat: LabelCompat,
     metrics: MetricsBuilder,
     bytes: u64,
-}
-
-/// The series with the same name.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Metric {
-    pub(super) family: String,
-    pub(super) kind: MetricKind,
-    /// The labels whose values are known.
-    pub(super) known: BTreeSet<String>,
-    /// The labels that the component writes, also with empty values.
-    pub(super) exposed: BTreeSet<String>,
-    /// The labels that the component writes in every series.
-    pub(super) everywhere: BTreeSet<String>,
-    pub(super) series: SeriesList,
 }
 
 impl Scrape {
@@ -275,15 +261,6 @@ fn add(metrics: &mut MetricsBuilder, sample: &StreamedSample<'_>, compat: LabelC
     let mut labels = Labels::new();
     sample.show(compat, &TargetLabels::default(), &mut labels);
     metrics.add(sample.family, sample.kind, &labels, sample.empty);
-}
-
-impl Metric {
-    /// Returns `true` if the selector can match a series of this metric.
-    pub(super) fn selects(&self, selector: &Selector, series: &Labels) -> bool {
-        selector.admits(|label| {
-            self.known.contains(label).then(|| series.get(label).unwrap_or_default())
-        })
-    }
 }
 
 /// Returns `true` for a metric that Prometheus writes itself. No rule applies to it.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use hashbrown::{DefaultHashBuilder, HashTable};
 
-use super::scrape::Metric;
+use super::selector::Selector;
 use crate::exposition::{MetricKind, TargetLabels};
 use crate::label::{Labels, METRIC_NAME};
 
@@ -153,5 +153,28 @@ impl LabelPool {
 fn insert(names: &mut BTreeSet<String>, name: &str) {
     if !names.contains(name) {
         names.insert(name.to_owned());
+    }
+}
+
+/// The series with the same name.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Metric {
+    pub(super) family: String,
+    pub(super) kind: MetricKind,
+    /// The labels whose values are known.
+    pub(super) known: BTreeSet<String>,
+    /// The labels that the component writes, also with empty values.
+    pub(super) exposed: BTreeSet<String>,
+    /// The labels that the component writes in every series.
+    pub(super) everywhere: BTreeSet<String>,
+    pub(super) series: SeriesList,
+}
+
+impl Metric {
+    /// Returns `true` if the selector can match a series of this metric.
+    pub(super) fn selects(&self, selector: &Selector, series: &Labels) -> bool {
+        selector.admits(|label| {
+            self.known.contains(label).then(|| series.get(label).unwrap_or_default())
+        })
     }
 }

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use promql_parser::util::parse_duration;
 
-use super::forecast::Risk;
 use super::harm::Harm;
+use super::risk::Risk;
 use super::scrape::Scrape;
 use super::selector::Selector;
 use super::undecided::Doubt;
