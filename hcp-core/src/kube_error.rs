@@ -10,8 +10,9 @@ use crate::redact;
 pub fn is_retryable(error: &Error) -> bool {
     match error {
         Error::Api(status) => matches!(status.code, 408 | 409 | 429 | 500..),
-        Error::Service(cause) => !cause.is::<crate::ListError>(),
-        Error::HyperError(_) | Error::ReadEvents(_) => true,
+        #[cfg(feature = "kube")]
+        Error::Service(cause) if cause.is::<crate::ListError>() => false,
+        Error::Service(_) | Error::HyperError(_) | Error::ReadEvents(_) => true,
         _ => false,
     }
 }

@@ -110,7 +110,7 @@
 //!
 //! | feature | default | adds |
 //! | --- | --- | --- |
-//! | `api` | yes | the custom resources, and the checks of whole objects |
+//! | `api` | yes | the custom resources, the checks of whole objects, pauses and OAuth |
 //! | `yaml` | yes | reading and writing YAML |
 //! | `kube` | no | access to a cluster through your `kube::Client` |
 //! | `registry` | no | access to image registries |
@@ -142,12 +142,16 @@ mod finding;
 mod go_duration;
 #[cfg(feature = "yaml")]
 pub mod input;
-#[cfg(feature = "kube")]
+#[doc(hidden)]
+pub mod internal;
+#[cfg(feature = "workloads")]
 pub mod kube_error;
 mod names;
+#[cfg(feature = "api")]
 pub mod oauth;
 mod operator;
 mod path;
+#[cfg(feature = "api")]
 pub mod pause;
 pub mod platform;
 mod printable;

@@ -1,9 +1,17 @@
-//! Plumbing for the other crates of this workspace. Any release may change these items.
+//! Code that this crate shares with the other `hcp` crates. Any release may change these items.
 
-#[cfg(feature = "backup")]
+#[cfg(all(feature = "backup", feature = "kube"))]
 pub use crate::backup::tasks::restore::data_path;
-pub use crate::kube::restart::{
-    admission, commands, denial, quantity, quota, references, scheduling,
-};
-#[cfg(feature = "backup")]
+#[cfg(feature = "kube")]
+pub use crate::kube::discovery::api_remedy;
+#[cfg(all(feature = "backup", feature = "kube"))]
 pub use crate::kube::transfer::{data_directory, sender};
+
+#[cfg(feature = "kube")]
+pub mod scheduling {
+    pub use crate::kube::scheduling::*;
+}
+#[cfg(feature = "kube")]
+pub mod shell {
+    pub use crate::kube::shell::*;
+}

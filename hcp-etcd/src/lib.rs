@@ -111,7 +111,6 @@ pub mod diagnosis;
 #[cfg(feature = "grpc")]
 mod grpc;
 pub mod health;
-#[cfg(feature = "kube")]
 #[doc(hidden)]
 pub mod internal;
 #[cfg(feature = "kube")]

@@ -19,17 +19,6 @@ pub(crate) fn is_transient_io(error: &Error) -> bool {
     )
 }
 
-/// Returns `true` if the Kubernetes API may answer the same request later. After a conflict (409),
-/// the caller reads the object again.
-#[cfg(feature = "kube")]
-pub(crate) fn is_transient_request(error: &kube::Error) -> bool {
-    match error {
-        kube::Error::Api(status) => matches!(status.code, 408 | 409 | 429 | 500..),
-        kube::Error::Service(_) | kube::Error::HyperError(_) | kube::Error::ReadEvents(_) => true,
-        _ => false,
-    }
-}
-
 #[cfg(all(test, feature = "backup", feature = "kube"))]
 mod tests {
     use std::path::PathBuf;

@@ -48,21 +48,3 @@ impl From<kube::Error> for Error {
         Self::Kube(Box::new(kube_error::redacted(error)))
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// `hcp-etcd` does not depend on `hcp-core`, so each has the rule.
-    #[test]
-    fn both_crates_retry_the_same_answers() {
-        for code in [400, 401, 403, 404, 408, 409, 410, 422, 429, 500, 503, 504] {
-            let status = || serde_json::from_value(serde_json::json!({ "code": code })).unwrap();
-            let source = kube::Error::Api(status()).into();
-            let of_etcd = KubeError::Api { what: String::new(), source };
-            let found = [Error::from(kube::Error::Api(status())), of_etcd.into()];
-            let expected = [408, 409, 429, 500, 503, 504].contains(&code);
-            assert_eq!(found.map(|error| error.is_retryable()), [expected; 2], "{code}");
-        }
-    }
-}

@@ -10,7 +10,7 @@ pub mod journal;
 #[cfg(any(feature = "runbooks", feature = "runtime"))]
 pub mod kubeconfig;
 #[cfg(any(feature = "runbooks", feature = "runtime"))]
-pub use hcp_etcd::internal::quantity;
+pub use hcp_core::internal::quantity;
 #[cfg(any(feature = "runbooks", feature = "runtime"))]
 pub mod run_id;
 #[cfg(any(feature = "runtime", feature = "upgrade"))]

@@ -11,11 +11,8 @@
 
 use std::fmt;
 
-use k8s_openapi::api::authorization::v1::{
-    ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec,
-};
+use hcp_core::internal::access::Permission;
 use kube::Client;
-use kube::api::{Api, PostParams};
 use serde::Serialize;
 
 /// Work that needs more than the permission to read. The plan of a runbook checks its own permissions.
@@ -93,21 +90,9 @@ impl Request {
 
     async fn is_allowed_for(&self, client: &Client, name: Option<&str>) -> kube::Result<bool> {
         let (resource, group) = self.resource.split_once('.').unwrap_or((&self.resource, ""));
-        let (resource, subresource) = resource.split_once('/').unwrap_or((resource, ""));
-        let resource_attributes = Some(ResourceAttributes {
-            verb: Some(self.verb.to_owned()),
-            group: Some(group.to_owned()),
-            resource: Some(resource.to_owned()),
-            subresource: Some(subresource.to_owned()),
-            name: name.map(str::to_owned),
-            namespace: Some(self.namespace.clone()),
-            ..ResourceAttributes::default()
-        });
-        let spec = SelfSubjectAccessReviewSpec { resource_attributes, ..Default::default() };
-        let review = SelfSubjectAccessReview { spec, ..Default::default() };
-
-        let answer = Api::all(client.clone()).create(&PostParams::default(), &review).await?;
-        Ok(answer.status.is_some_and(|status| status.allowed))
+        let mut permission = Permission::new(self.verb, group, resource);
+        permission.name = name;
+        permission.is_granted(client, &self.namespace).await
     }
 }
 

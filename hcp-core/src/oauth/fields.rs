@@ -86,7 +86,7 @@ fn plain(text: &str) -> String {
         .collect()
 }
 
-#[cfg(all(test, feature = "api"))]
+#[cfg(test)]
 mod tests {
     use super::*;
     use crate::oauth::OAuthSpec;

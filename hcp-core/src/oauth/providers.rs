@@ -8,8 +8,7 @@ use serde_json::Value;
 use super::name_reference::{ConfigMapNameReference, SecretNameReference};
 
 /// A server with HTTP basic authentication.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "api", derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
 #[non_exhaustive]
 pub struct BasicAuthIdentityProvider {
@@ -27,13 +26,12 @@ pub struct BasicAuthIdentityProvider {
     pub tls_client_key: Option<SecretNameReference>,
     /// The fields that this crate does not model.
     #[serde(flatten)]
-    #[cfg_attr(feature = "api", schemars(skip))]
+    #[schemars(skip)]
     pub other: BTreeMap<String, Value>,
 }
 
 /// GitHub, or GitHub Enterprise.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "api", derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
 #[non_exhaustive]
 pub struct GitHubIdentityProvider {
@@ -57,13 +55,12 @@ pub struct GitHubIdentityProvider {
     pub ca: Option<ConfigMapNameReference>,
     /// The fields that this crate does not model.
     #[serde(flatten)]
-    #[cfg_attr(feature = "api", schemars(skip))]
+    #[schemars(skip)]
     pub other: BTreeMap<String, Value>,
 }
 
 /// GitLab.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "api", derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
 #[non_exhaustive]
 pub struct GitLabIdentityProvider {
@@ -81,13 +78,12 @@ pub struct GitLabIdentityProvider {
     pub ca: Option<ConfigMapNameReference>,
     /// The fields that this crate does not model.
     #[serde(flatten)]
-    #[cfg_attr(feature = "api", schemars(skip))]
+    #[schemars(skip)]
     pub other: BTreeMap<String, Value>,
 }
 
 /// Google.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "api", derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
 #[non_exhaustive]
 pub struct GoogleIdentityProvider {
@@ -102,13 +98,12 @@ pub struct GoogleIdentityProvider {
     pub hosted_domain: Option<String>,
     /// The fields that this crate does not model.
     #[serde(flatten)]
-    #[cfg_attr(feature = "api", schemars(skip))]
+    #[schemars(skip)]
     pub other: BTreeMap<String, Value>,
 }
 
 /// A file in the format of `htpasswd`.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "api", derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
 #[non_exhaustive]
 pub struct HtpasswdIdentityProvider {
@@ -117,13 +112,12 @@ pub struct HtpasswdIdentityProvider {
     pub file_data: Option<SecretNameReference>,
     /// The fields that this crate does not model.
     #[serde(flatten)]
-    #[cfg_attr(feature = "api", schemars(skip))]
+    #[schemars(skip)]
     pub other: BTreeMap<String, Value>,
 }
 
 /// Keystone of `OpenStack`, version 3.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "api", derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
 #[non_exhaustive]
 pub struct KeystoneIdentityProvider {
@@ -144,13 +138,12 @@ pub struct KeystoneIdentityProvider {
     pub domain_name: Option<String>,
     /// The fields that this crate does not model.
     #[serde(flatten)]
-    #[cfg_attr(feature = "api", schemars(skip))]
+    #[schemars(skip)]
     pub other: BTreeMap<String, Value>,
 }
 
 /// An LDAP directory.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "api", derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
 #[non_exhaustive]
 pub struct LdapIdentityProvider {
@@ -174,13 +167,12 @@ pub struct LdapIdentityProvider {
     pub attributes: Option<LdapAttributeMapping>,
     /// The fields that this crate does not model.
     #[serde(flatten)]
-    #[cfg_attr(feature = "api", schemars(skip))]
+    #[schemars(skip)]
     pub other: BTreeMap<String, Value>,
 }
 
 /// The LDAP attributes of an identity. The first attribute that has a value counts.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "api", derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
 #[non_exhaustive]
 pub struct LdapAttributeMapping {
@@ -198,13 +190,12 @@ pub struct LdapAttributeMapping {
     pub email: Option<Vec<String>>,
     /// The fields that this crate does not model.
     #[serde(flatten)]
-    #[cfg_attr(feature = "api", schemars(skip))]
+    #[schemars(skip)]
     pub other: BTreeMap<String, Value>,
 }
 
 /// `OpenID` Connect.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "api", derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
 #[non_exhaustive]
 pub struct OpenIdIdentityProvider {
@@ -231,13 +222,12 @@ pub struct OpenIdIdentityProvider {
     pub claims: Option<OpenIdClaims>,
     /// The fields that this crate does not model.
     #[serde(flatten)]
-    #[cfg_attr(feature = "api", schemars(skip))]
+    #[schemars(skip)]
     pub other: BTreeMap<String, Value>,
 }
 
 /// The names of the claims of an identity. The first claim that has a value counts.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "api", derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
 #[non_exhaustive]
 pub struct OpenIdClaims {
@@ -252,17 +242,16 @@ pub struct OpenIdClaims {
     pub email: Option<Vec<String>>,
     /// The groups of the user.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "api", schemars(inner(length(min = 1))))]
+    #[schemars(inner(length(min = 1)))]
     pub groups: Option<Vec<String>>,
     /// The fields that this crate does not model.
     #[serde(flatten)]
-    #[cfg_attr(feature = "api", schemars(skip))]
+    #[schemars(skip)]
     pub other: BTreeMap<String, Value>,
 }
 
 /// A proxy that authenticates users and sends their names in headers.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "api", derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
 #[non_exhaustive]
 pub struct RequestHeaderIdentityProvider {
@@ -292,6 +281,6 @@ pub struct RequestHeaderIdentityProvider {
     pub email_headers: Option<Vec<String>>,
     /// The fields that this crate does not model.
     #[serde(flatten)]
-    #[cfg_attr(feature = "api", schemars(skip))]
+    #[schemars(skip)]
     pub other: BTreeMap<String, Value>,
 }

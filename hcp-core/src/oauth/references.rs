@@ -56,7 +56,6 @@ impl References {
     }
 
     /// Reads the names and the keys of objects.
-    #[cfg(feature = "api")]
     #[must_use]
     pub fn of(
         secrets: &[k8s_openapi::api::core::v1::Secret],

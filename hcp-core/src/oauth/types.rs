@@ -55,8 +55,7 @@ string_enum! {
 /// Use [`validate`](super::validate) to find problems.
 ///
 /// Source: openshift/api, `config/v1`.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "api", derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
 #[non_exhaustive]
 pub struct OAuthSpec {
@@ -71,15 +70,14 @@ pub struct OAuthSpec {
     pub templates: Option<OAuthTemplates>,
     /// The fields that this crate does not model.
     #[serde(flatten)]
-    #[cfg_attr(feature = "api", schemars(skip))]
+    #[schemars(skip)]
     pub other: BTreeMap<String, Value>,
 }
 
 /// An identity provider, with the settings for its type.
 ///
 /// Source: openshift/api, `config/v1`.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "api", derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
 #[non_exhaustive]
 pub struct IdentityProvider {
@@ -88,11 +86,11 @@ pub struct IdentityProvider {
     pub name: Option<String>,
     /// The way to find the user of an identity.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "api", schemars(with = "Option<String>"))]
+    #[schemars(with = "Option<String>")]
     pub mapping_method: Option<MappingMethod>,
     /// The type.
     #[serde(rename = "type", skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "api", schemars(with = "Option<String>"))]
+    #[schemars(with = "Option<String>")]
     pub kind: Option<IdentityProviderType>,
     /// For [`BasicAuth`](IdentityProviderType::BasicAuth).
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -123,13 +121,12 @@ pub struct IdentityProvider {
     pub request_header: Option<RequestHeaderIdentityProvider>,
     /// The fields that this crate does not model.
     #[serde(flatten)]
-    #[cfg_attr(feature = "api", schemars(skip))]
+    #[schemars(skip)]
     pub other: BTreeMap<String, Value>,
 }
 
 /// The lifetime of tokens.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "api", derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
 #[non_exhaustive]
 pub struct TokenConfig {
@@ -144,13 +141,12 @@ pub struct TokenConfig {
     pub access_token_inactivity_timeout: Option<String>,
     /// The fields that this crate does not model.
     #[serde(flatten)]
-    #[cfg_attr(feature = "api", schemars(skip))]
+    #[schemars(skip)]
     pub other: BTreeMap<String, Value>,
 }
 
 /// Custom pages, each a Go template in a Secret.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "api", derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
 #[non_exhaustive]
 pub struct OAuthTemplates {
@@ -165,7 +161,7 @@ pub struct OAuthTemplates {
     pub error: Option<SecretNameReference>,
     /// The fields that this crate does not model.
     #[serde(flatten)]
-    #[cfg_attr(feature = "api", schemars(skip))]
+    #[schemars(skip)]
     pub other: BTreeMap<String, Value>,
 }
 
@@ -236,7 +232,6 @@ mod tests {
         assert_eq!(IdentityProviderType::from("oidc").member(), None);
     }
 
-    #[cfg(feature = "api")]
     #[test]
     fn the_schema_requires_names_of_references_and_nothing_else() {
         let schema = serde_json::to_value(schemars::schema_for!(OAuthSpec)).unwrap();

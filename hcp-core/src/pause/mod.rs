@@ -27,7 +27,6 @@ mod patch;
 mod paused_until;
 mod proof;
 mod shape;
-#[cfg(feature = "api")]
 mod typed;
 pub mod upstream;
 

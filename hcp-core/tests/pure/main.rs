@@ -10,7 +10,9 @@ mod documentation;
 mod files;
 #[cfg(feature = "yaml")]
 mod input;
+#[cfg(feature = "api")]
 mod oauth;
+#[cfg(feature = "api")]
 mod pause_patches;
 mod rollout;
 mod skew;

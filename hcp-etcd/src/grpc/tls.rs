@@ -8,11 +8,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use hcp_core::Reloading;
+use hcp_core::internal::pem;
 use jiff::Timestamp;
 use rustls::ClientConfig;
 use rustls::client::Resumption;
 use rustls::crypto::CryptoProvider;
-use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
 use super::ServerVerifier;
@@ -264,43 +264,16 @@ impl Pem {
         Self { what, place: "given as text".to_owned(), text: text.to_vec() }
     }
 
-    // The errors of the parser are not passed on: they quote the input, which may be a key.
     fn error(&self, problem: &'static str, remedy: &'static str) -> TlsError {
         TlsError::Pem { what: self.what, place: self.place.clone(), problem, remedy }
     }
 
     fn certificates(&self) -> Result<Vec<CertificateDer<'static>>, TlsError> {
-        let certificates = CertificateDer::pem_slice_iter(&self.text)
-            .collect::<Result<Vec<_>, _>>()
-            .map_err(|_| self.error("is not valid PEM", "give PEM with BEGIN CERTIFICATE lines"))?;
-        if !certificates.is_empty() {
-            return Ok(certificates);
-        }
-        Err(if PrivateKeyDer::from_pem_slice(&self.text).is_ok() {
-            self.error(
-                "holds a private key and no certificate",
-                "check whether you have swapped the certificate and the key",
-            )
-        } else {
-            self.error("holds no certificate", "give PEM with BEGIN CERTIFICATE lines")
-        })
+        pem::certificates(&self.text).map_err(|(problem, remedy)| self.error(problem, remedy))
     }
 
     fn key(&self) -> Result<PrivateKeyDer<'static>, TlsError> {
-        PrivateKeyDer::from_pem_slice(&self.text).map_err(|_| {
-            let is_certificate = CertificateDer::from_pem_slice(&self.text).is_ok();
-            if is_certificate {
-                self.error(
-                    "holds a certificate and no private key",
-                    "check whether you have swapped the certificate and the key",
-                )
-            } else {
-                self.error(
-                    "holds no private key",
-                    "give an unencrypted PKCS#8, PKCS#1 or SEC1 key in PEM",
-                )
-            }
-        })
+        pem::key(&self.text).map_err(|(problem, remedy)| self.error(problem, remedy))
     }
 }
 

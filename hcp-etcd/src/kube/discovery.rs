@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt;
+use hcp_core::kube_error;
 use hcp_core::redact;
 use k8s_openapi::ByteString;
 use k8s_openapi::api::apps::v1::{Deployment, StatefulSet};
@@ -23,7 +24,6 @@ use super::pod::{ETCD, Names};
 use crate::grpc::{Client, ClientError, ClientOptions, Renewal, Tls, TlsError};
 use crate::recovery::Executor;
 use crate::topology::{Topology, TopologyError, TopologyMember};
-use crate::transient::is_transient_request;
 
 use super::access::{Access, PodRoute};
 use super::layout::Layout;
@@ -144,7 +144,7 @@ impl KubeError {
     /// Returns `true` if the same call can succeed later.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
-        matches!(self, Self::Api { source, .. } if is_transient_request(source))
+        matches!(self, Self::Api { source, .. } if kube_error::is_retryable(source))
     }
 
     /// Returns `true` if a permission is missing.
@@ -463,7 +463,7 @@ pub fn api_remedy(error: &kube::Error) -> &'static str {
         403 => "check your RBAC permissions, and the namespace's quotas and admission policies",
         404 => "check the names that you gave, and that the cluster is completely installed",
         409 => "another client has changed or created the object meanwhile, so try again",
-        _ if is_transient_request(error) => {
+        _ if kube_error::is_retryable(error) => {
             "try again, and if the error stays, check the Kubernetes API server and its webhooks"
         }
         _ => "check the admission webhooks and policies of the Kubernetes cluster",

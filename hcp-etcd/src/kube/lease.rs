@@ -4,6 +4,7 @@ use std::fmt;
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use hcp_core::kube_error;
 use k8s_openapi::api::coordination::v1::{Lease, LeaseSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::MicroTime;
 use kube::api::{Api, ObjectMeta, PostParams};
@@ -11,11 +12,10 @@ use kube::{Client, ResourceExt};
 
 use crate::recovery::stored::{decode, encode};
 use crate::recovery::{Holder, Logbook, LogbookError, LogbookStore};
-use crate::transient::is_transient_request;
 
 use super::discovery::api_remedy;
 use super::pod::ETCD;
-use super::restart::denial::one_line;
+use hcp_core::internal::denial::one_line;
 
 const NAME: &str = "hcp-etcd";
 const HISTORY: &str = "etcd.hcp/history";
@@ -124,10 +124,10 @@ fn failed(name: &str, error: &kube::Error) -> LogbookError {
     match error {
         // Another replica has changed or created the Lease.
         kube::Error::Api(status) if status.code == 409 => LogbookError::Conflict,
-        kube::Error::Api(status) if is_transient_request(error) => {
+        kube::Error::Api(status) if kube_error::is_retryable(error) => {
             LogbookError::Unavailable(format!("Lease {name}: {}", one_line(&status.message)))
         }
-        _ if is_transient_request(error) => {
+        _ if kube_error::is_retryable(error) => {
             LogbookError::Unavailable(format!("Lease {name}: {error}"))
         }
         kube::Error::Api(status) => {

@@ -6,6 +6,7 @@ mod room;
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
+use hcp_core::kube_error;
 use jiff::Timestamp;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::batch::v1::Job;
@@ -24,15 +25,14 @@ use crate::health::{DataState, ExitCause, LastExit, ProcessObservation, ProcessS
 use crate::recovery::{ControlAction, ControlError, MemberControl, Replaceable, SetAside};
 use crate::time::after;
 use crate::topology::MemberName;
-use crate::transient::is_transient_request;
 
 use super::discovery::{KubeError, answer};
 use super::join;
 use super::layout::Layout;
 use super::obstacle::RepairObstacle;
 use super::pod::{ETCD, Names, etcd_status, is_ready};
-use super::restart::denial::one_line;
 use super::spec::pod_of_set;
+use hcp_core::internal::denial::one_line;
 
 /// The init container that changes the member list when a member starts without data.
 const RESET_MEMBER: &str = "reset-member";
@@ -471,11 +471,12 @@ fn unreadable(action: ControlAction, member: &MemberName) -> impl Fn(KubeError) 
 }
 
 fn failure(action: ControlAction, member: &MemberName, error: &kube::Error) -> ControlError {
-    let problem = format!("the Kubernetes API says: {error}; {}", super::api_remedy(error));
+    let problem =
+        format!("the Kubernetes API says: {error}; {}", super::discovery::api_remedy(error));
     if super::discovery::is_forbidden(error) {
         return ControlError::forbidden(action, member.clone(), problem);
     }
-    if is_transient_request(error) {
+    if kube_error::is_retryable(error) {
         return ControlError::unavailable(action, member.clone(), problem);
     }
     ControlError::new(action, member.clone(), problem)

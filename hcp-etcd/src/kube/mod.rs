@@ -32,7 +32,7 @@
 mod access;
 mod certificates;
 mod controller_pod;
-mod discovery;
+pub(crate) mod discovery;
 mod environment;
 mod join;
 mod layout;
@@ -40,16 +40,13 @@ mod lease;
 mod members;
 mod obstacle;
 mod permissions;
-#[doc(hidden)]
-pub mod placement;
 mod pod;
 mod repairer;
-pub(crate) mod restart;
 #[cfg(feature = "backup")]
 mod restore;
+pub(crate) mod scheduling;
 mod settings;
-#[doc(hidden)]
-pub mod shell;
+pub(crate) mod shell;
 mod spec;
 #[cfg(feature = "backup")]
 pub(crate) mod transfer;
@@ -60,8 +57,6 @@ pub use ::kube;
 
 pub use access::Access;
 pub use certificates::{Certificates, SecretKeys};
-#[doc(hidden)]
-pub use discovery::api_remedy;
 pub use discovery::{HostedEtcd, KubeError, StatefulSetConfig};
 pub use lease::LeaseLogbook;
 pub use members::PodMembers;

@@ -12,7 +12,7 @@ use kube::api::{Api, AttachParams};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::time::{sleep, timeout};
 
-use super::restart::denial::one_line;
+use hcp_core::internal::denial::one_line;
 
 /// The number of bytes that are buffered in each direction.
 const BUFFER: usize = 256 << 10;

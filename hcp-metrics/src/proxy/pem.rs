@@ -4,8 +4,8 @@ use std::fs;
 use std::io;
 use std::path::Path;
 
+use hcp_core::internal::pem;
 use rustls::RootCertStore;
-use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
 /// An error of a certificate or key.
@@ -88,7 +88,6 @@ impl Pem {
         Self { what, path: name.to_owned(), text: text.to_owned() }
     }
 
-    // The errors of the parser quote the input, which may be a key. Do not include them.
     fn error(&self, problem: &'static str, remedy: &'static str) -> TlsError {
         TlsError::Pem { what: self.what, path: self.path.clone(), problem, remedy }
     }
@@ -98,20 +97,7 @@ impl Pem {
     }
 
     pub(super) fn certificates(&self) -> Result<Vec<CertificateDer<'static>>, TlsError> {
-        let certificates = CertificateDer::pem_slice_iter(&self.text)
-            .collect::<Result<Vec<_>, _>>()
-            .map_err(|_| self.error("is not valid PEM", "give PEM with BEGIN CERTIFICATE lines"))?;
-        if !certificates.is_empty() {
-            return Ok(certificates);
-        }
-        Err(if PrivateKeyDer::from_pem_slice(&self.text).is_ok() {
-            self.error(
-                "holds a private key and no certificate",
-                "the certificate and the key may be swapped; check both paths",
-            )
-        } else {
-            self.error("holds no certificate", "give PEM with BEGIN CERTIFICATE lines")
-        })
+        pem::certificates(&self.text).map_err(|(problem, remedy)| self.error(problem, remedy))
     }
 
     pub(super) fn roots(&self) -> Result<RootCertStore, TlsError> {
@@ -125,16 +111,6 @@ impl Pem {
     }
 
     pub(super) fn key(&self) -> Result<PrivateKeyDer<'static>, TlsError> {
-        PrivateKeyDer::from_pem_slice(&self.text).map_err(|_| {
-            if CertificateDer::from_pem_slice(&self.text).is_ok() {
-                self.error(
-                    "holds a certificate and no private key",
-                    "the certificate and the key may be swapped; check both paths",
-                )
-            } else {
-                let remedy = "give an unencrypted PKCS#8, PKCS#1 or SEC1 key in PEM";
-                self.error("holds no private key", remedy)
-            }
-        })
+        pem::key(&self.text).map_err(|(problem, remedy)| self.error(problem, remedy))
     }
 }

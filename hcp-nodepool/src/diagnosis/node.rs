@@ -10,7 +10,8 @@ use super::report::Hold;
 use crate::capi;
 use crate::drain::{self, DRAIN_LABEL, Step};
 use crate::node::{daemon, is_cordoned, is_ready, ready};
-use crate::taints::{CORDON, tolerates_cordon};
+use crate::taints::tolerates_cordon;
+use hcp_core::internal::scheduling::CORDON;
 
 /// Returns the holds of a machine with this node. `reported` is the hold that Cluster API knows.
 pub(super) fn holds(

@@ -474,7 +474,10 @@ fn has_transient_cause(error: &(dyn std::error::Error + 'static)) -> bool {
         #[cfg(feature = "kube")]
         {
             let boxed = cause.downcast_ref::<Box<kube::Error>>().map(|error| &**error);
-            if boxed.or_else(|| cause.downcast_ref()).is_some_and(transient::is_transient_request) {
+            if boxed
+                .or_else(|| cause.downcast_ref())
+                .is_some_and(hcp_core::kube_error::is_retryable)
+            {
                 return true;
             }
         }

@@ -15,8 +15,8 @@ use crate::kube::discovery::{KubeError, answer};
 use crate::kube::layout::Layout;
 use crate::kube::obstacle::RepairObstacle;
 use crate::kube::permissions::Permission;
-use crate::kube::placement::{Demands, ManagementNode, NodeState};
 use crate::topology::MemberName;
+use hcp_core::internal::placement::{Demands, ManagementNode, NodeState};
 
 /// The node affinity of each free volume. `None` if a provisioner makes one, or if that is unknown.
 type FreeVolumes = Option<Vec<Option<NodeSelector>>>;

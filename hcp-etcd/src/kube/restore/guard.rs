@@ -5,9 +5,9 @@ use kube::ResourceExt as _;
 use super::SetRestoreError;
 use super::obstacle::{Obstacle, StartObstacle};
 use super::view::{MemberView, SetView, containers, node_of, problem_of, volume_of};
-use crate::kube::restart::denial::one_line;
-use crate::kube::restart::scheduling::{Consequence, Unplaced, unschedulable};
+use crate::kube::scheduling::{Consequence, Unplaced, unschedulable};
 use crate::kube::spec::set_spec;
+use hcp_core::internal::denial::one_line;
 
 /// The obstacles that forbid a stop, and the obstacles that a person should only know of.
 #[derive(Debug, Default)]

@@ -16,8 +16,8 @@ use super::view::{MemberView, SetView, node_of, volume_of};
 use super::{SetRestore, SetRestoreError};
 use crate::backup::tasks::restore::Run;
 use crate::kube::layout::Layout;
-use crate::kube::placement::{CORDON, Demands};
 use crate::snapshot::restore::MARK;
+use hcp_core::internal::placement::{CORDON, Demands};
 
 const REQUIRED: &str = "requiredDuringSchedulingIgnoredDuringExecution";
 /// The container of a trial that checks the helper image, and the prefix of those that pull an image.

@@ -18,13 +18,13 @@ use super::{SetRestoreError, helper};
 use crate::kube::KubeError;
 use crate::kube::controller_pod::controller_pod;
 use crate::kube::discovery::answer;
-use crate::kube::placement::ManagementNode;
-use crate::kube::restart::admission::{SET_CONTROLLER, caller, can_impersonate, try_pods};
-use crate::kube::restart::denial::Asker;
-use crate::kube::restart::quota::Overdraft;
-use crate::kube::restart::references;
-use crate::kube::restart::scheduling::{MemberVolume, unschedulable};
+use crate::kube::scheduling::{MemberVolume, unschedulable};
 use crate::kube::spec::set_spec;
+use hcp_core::internal::admission::{SET_CONTROLLER, caller, can_impersonate, try_pods};
+use hcp_core::internal::denial::Asker;
+use hcp_core::internal::placement::ManagementNode;
+use hcp_core::internal::quota::Overdraft;
+use hcp_core::internal::references;
 
 /// The age at which the nodes and volumes are read again. The list of nodes can be large.
 const NODES_MAX_AGE: Duration = Duration::from_secs(10);

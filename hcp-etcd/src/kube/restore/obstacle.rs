@@ -7,12 +7,12 @@ use k8s_openapi::api::apps::v1::StatefulSet;
 use kube::ResourceExt as _;
 use serde::Serialize;
 
-use crate::kube::placement::OUT_OF_SERVICE;
-use crate::kube::restart::commands::{uncordon, undo_rollout};
-use crate::kube::restart::denial::Denial;
-use crate::kube::restart::quota::{Overdraft, raising};
-use crate::kube::restart::references::MissingReference;
-use crate::kube::restart::scheduling::Unplaced;
+use crate::kube::scheduling::Unplaced;
+use hcp_core::internal::commands::{uncordon, undo_rollout};
+use hcp_core::internal::denial::Denial;
+use hcp_core::internal::placement::OUT_OF_SERVICE;
+use hcp_core::internal::quota::{Overdraft, raising};
+use hcp_core::internal::references::MissingReference;
 
 const RETAIN: &str = r#"{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}"#;
 

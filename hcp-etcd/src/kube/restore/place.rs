@@ -79,7 +79,7 @@ pub(super) fn accepting<T>(codes: &[u16]) -> impl Fn(kube::Result<T>) -> kube::R
 pub(super) fn words_of(error: &KubeError) -> String {
     let KubeError::Api { source, .. } = error else { return error.to_string() };
     match &**source {
-        kube::Error::Api(status) => crate::kube::restart::denial::one_line(&status.message),
+        kube::Error::Api(status) => hcp_core::internal::denial::one_line(&status.message),
         other => other.to_string(),
     }
 }

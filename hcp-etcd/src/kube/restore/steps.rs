@@ -20,11 +20,11 @@ use super::{SetRestore, SetRestoreError, SetRestored, hold};
 use crate::clock::{Clock as _, SystemClock};
 use crate::diagnosis::Diagnosis;
 use crate::kube::KubeError;
-use crate::kube::restart::denial::one_line;
-use crate::kube::restart::scheduling::unschedulable;
+use crate::kube::scheduling::unschedulable;
 use crate::snapshot::copy_mark::is_revision_of_copy;
 use crate::time::reading_takes;
 use crate::topology::MemberName;
+use hcp_core::internal::denial::one_line;
 
 /// The timeout of a wait, beyond the time for reading the database.
 const PATIENCE: Duration = Duration::from_secs(5 * 60);

@@ -7,11 +7,11 @@ use serde_json::json;
 
 use super::obstacle::Obstacle;
 use crate::kube::controller_pod::{REVISION, update_revision};
-use crate::kube::placement::{Demands, ManagementNode, NodeState};
-use crate::kube::restart::denial::one_line;
-use crate::kube::restart::scheduling::{MemberVolume, Unplaced, obstacle_to_member, unschedulable};
+use crate::kube::scheduling::{MemberVolume, Unplaced, obstacle_to_member, unschedulable};
 use crate::kube::spec::{pod_of_set, set_spec};
 use crate::quorum::quorum_size;
+use hcp_core::internal::denial::one_line;
+use hcp_core::internal::placement::{Demands, ManagementNode, NodeState};
 
 /// The finalizer that keeps a stopped pod, so that the controller creates no other.
 pub(super) const HOLD: &str = "etcd.hcp/restore-v1";

@@ -6,6 +6,7 @@ use std::error::Error;
 use ::kube::Client;
 use ::kube::api::{PostParams, Request};
 use ::kube::core::Status;
+use hcp_core::internal::access::Permission;
 use hcp_core::kube_error;
 use serde_json::{Value, json};
 
@@ -13,8 +14,15 @@ use crate::kube::ControllerError;
 
 /// Returns the UID of the pod whose token the client uses.
 pub(in crate::kube) async fn own_pod(client: &Client) -> Result<Option<String>, ControllerError> {
-    let status = review(client, "authentication", "SelfSubjectReview", json!({})).await?;
-    let uid = &status["userInfo"]["extra"]["authentication.kubernetes.io/pod-uid"][0];
+    let body = json!({ "apiVersion": "authentication.k8s.io/v1", "kind": "SelfSubjectReview" });
+    let parameters = PostParams { dry_run: true, ..PostParams::default() };
+    let reviews = Request::new("/apis/authentication.k8s.io/v1/selfsubjectreviews");
+    let answer = match reviews.create(&parameters, body.to_string().into()) {
+        Ok(request) => client.request::<Value>(request).await,
+        Err(error) => Err(::kube::Error::BuildRequest(error)),
+    };
+    let review = if_offered("SelfSubjectReview", answer)?.unwrap_or_default();
+    let uid = &review["status"]["userInfo"]["extra"]["authentication.kubernetes.io/pod-uid"][0];
     Ok(uid.as_str().map(str::to_owned))
 }
 
@@ -25,9 +33,8 @@ pub(in crate::kube) async fn check_record(
     name: &str,
 ) -> Result<(), ControllerError> {
     for verb in ["update", "delete"] {
-        let access =
-            json!({ "verb": verb, "resource": "configmaps", "namespace": namespace, "name": name });
-        if is_denied(client, access).await? {
+        if is_denied(client, Permission::new(verb, "", "configmaps").named(name), namespace).await?
+        {
             return Err(forbidden(verb, "configmaps", namespace));
         }
     }
@@ -56,49 +63,37 @@ async fn check_pods(
     resource: &str,
     namespaces: &BTreeSet<&str>,
 ) -> Result<(), ControllerError> {
-    let subresource = resource.split_once('/').map(|(_, subresource)| subresource);
-    let access = |namespace: &str| json!({ "verb": verb, "resource": "pods", "subresource": subresource, "namespace": namespace });
-    if namespaces.is_empty() || !is_denied(client, access("")).await? {
+    let permission = Permission::new(verb, "", resource);
+    if namespaces.is_empty() || !is_denied(client, permission, "").await? {
         return Ok(());
     }
     for namespace in namespaces {
-        if is_denied(client, access(namespace)).await? {
+        if is_denied(client, permission, namespace).await? {
             return Err(forbidden(verb, resource, namespace));
         }
     }
     Ok(())
 }
 
-async fn is_denied(client: &Client, access: Value) -> Result<bool, ControllerError> {
-    let body = json!({ "spec": { "resourceAttributes": access } });
-    let status = review(client, "authorization", "SelfSubjectAccessReview", body).await?;
-    Ok(status["allowed"] == false)
+async fn is_denied(
+    client: &Client,
+    permission: Permission<'_>,
+    namespace: &str,
+) -> Result<bool, ControllerError> {
+    let answer = permission.is_granted(client, namespace).await;
+    Ok(if_offered("SelfSubjectAccessReview", answer)? == Some(false))
 }
 
-/// Returns the status of a review, or `null` if the cluster does not offer it to this user.
-async fn review(
-    client: &Client,
-    group: &str,
-    kind: &str,
-    mut body: Value,
-) -> Result<Value, ControllerError> {
-    body["apiVersion"] = format!("{group}.k8s.io/v1").into();
-    body["kind"] = kind.into();
-    let path = format!("/apis/{group}.k8s.io/v1/{}s", kind.to_lowercase());
-    // A review stores nothing. As a dry run, it also does not look like a write.
-    let parameters = PostParams { dry_run: true, ..PostParams::default() };
-    let answer = match Request::new(path).create(&parameters, body.to_string().into()) {
-        Ok(request) => client.request::<Value>(request).await,
-        Err(error) => Err(::kube::Error::BuildRequest(error)),
-    };
+/// Returns `None` if the cluster does not offer this kind of review to this user.
+fn if_offered<T>(kind: &str, answer: ::kube::Result<T>) -> Result<Option<T>, ControllerError> {
     match answer {
-        Ok(answer) => Ok(answer["status"].clone()),
+        Ok(answer) => Ok(Some(answer)),
         Err(error) if kube_error::is_retryable(&error) => {
             Err(ControllerError::api(format!("create a {kind}"))(error))
         }
         Err(error) => {
             tracing::warn!(error = &error as &dyn Error, "the rollout goes on without a {kind}");
-            Ok(Value::Null)
+            Ok(None)
         }
     }
 }

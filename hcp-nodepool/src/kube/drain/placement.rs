@@ -1,8 +1,9 @@
 //! Decides whether a pod can pass a cordon, or run on another node. Pure.
 
 use ::kube::ResourceExt as _;
+use hcp_core::internal::scheduling::allows;
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::{Node, Pod, Taint};
+use k8s_openapi::api::core::v1::{Node, Pod, PodSpec, Taint};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{FieldsV1, ManagedFieldsEntry};
 use serde_json::json;
 
@@ -36,31 +37,22 @@ pub(in crate::kube) fn pin(pod: &Pod) -> Option<ManagedFieldsEntry> {
 }
 
 /// Returns `true` if a replacement of the pod may run on this other node.
-///
-/// Free resources and volumes are not compared. A required node affinity is not evaluated, and
-/// counts as no.
+/// Free resources and volumes are not compared.
 pub(in crate::kube) fn may_move_to(pod: &Pod, node: &Node) -> bool {
     let Some(spec) = &pod.spec else { return false };
-    let affinity = spec.affinity.as_ref().and_then(|affinity| affinity.node_affinity.as_ref());
-    let is_tied = pin(pod).is_some()
-        || affinity.is_some_and(|affinity| {
-            affinity.required_during_scheduling_ignored_during_execution.is_some()
-        });
-    let mut wanted = spec.node_selector.iter().flatten();
     let mut taints = node.spec.iter().flat_map(|spec| &spec.taints).flatten();
-    !is_tied
+    pin(pod).is_none()
         && spec.node_name != node.metadata.name
         && is_ready(node)
         && !is_cordoned(node)
-        && wanted.all(|(label, value)| node.labels().get(label) == Some(value))
+        && selects(spec, node)
         && taints.all(|taint| taint.effect == "PreferNoSchedule" || tolerates(pod, taint))
 }
 
 /// Returns `false` if a replacement of the pod cannot run on this other node, even when the node is
-/// ready and uncordoned. Affinities are not evaluated, and count as yes.
+/// ready and uncordoned. Affinities between pods are not evaluated, and count as yes.
 pub(in crate::kube) fn may_ever_run_on(pod: &Pod, node: &Node) -> bool {
     let Some(spec) = &pod.spec else { return true };
-    let mut wanted = spec.node_selector.iter().flatten();
     let mut taints = node.spec.iter().flat_map(|spec| &spec.taints).flatten();
     let passes = |taint: &Taint| {
         taint.effect == "PreferNoSchedule"
@@ -70,9 +62,17 @@ pub(in crate::kube) fn may_ever_run_on(pod: &Pod, node: &Node) -> bool {
     // A replacement that tolerates the cordon returns, and the drain leaves it.
     tolerates_cordon(pod)
         || pin(pod).is_some()
-        || (spec.node_name != node.metadata.name
-            && wanted.all(|(label, value)| node.labels().get(label) == Some(value))
-            && taints.all(passes))
+        || (spec.node_name != node.metadata.name && selects(spec, node) && taints.all(passes))
+}
+
+/// Returns `true` if the node selector and the required node affinity allow this node.
+fn selects(spec: &PodSpec, node: &Node) -> bool {
+    let affinity = spec.affinity.as_ref().and_then(|affinity| affinity.node_affinity.as_ref());
+    let required =
+        affinity.and_then(|it| it.required_during_scheduling_ignored_during_execution.as_ref());
+    let mut wanted = spec.node_selector.iter().flatten();
+    wanted.all(|(label, value)| node.labels().get(label) == Some(value))
+        && required.is_none_or(|required| allows(required, &node.name_any(), node.labels()))
 }
 
 #[cfg(test)]
@@ -108,6 +108,22 @@ mod tests {
             let pod = patched(pod.clone(), &patch);
             assert_eq!(has_returned(&pod, Some(Timestamp::UNIX_EPOCH)), expected, "{patch}");
             assert!(!has_returned(&pod, None));
+        }
+    }
+
+    #[test]
+    fn a_required_node_affinity_is_evaluated() {
+        let node = json!({
+            "metadata": { "name": "b", "labels": { "zone": "x" } },
+            "status": { "conditions": [{ "type": "Ready", "status": "True" }] },
+        });
+        let node = patched(node, &json!({}));
+        for (zone, expected) in [("x", true), ("y", false)] {
+            let term = json!({ "matchExpressions": [{ "key": "zone", "operator": "In", "values": [zone] }] });
+            let required = json!({ "requiredDuringSchedulingIgnoredDuringExecution": { "nodeSelectorTerms": [term] } });
+            let spec = json!({ "containers": [], "nodeName": "a", "affinity": { "nodeAffinity": required } });
+            let pod = patched(json!({ "spec": spec }), &json!({}));
+            assert_eq!([may_move_to(&pod, &node), may_ever_run_on(&pod, &node)], [expected; 2]);
         }
     }
 

@@ -1,8 +1,8 @@
 //! Asks the API server, with dry runs, whether it would create what a run needs. Changes nothing.
 
-use hcp_etcd::internal::admission::{self, REPLICA_CONTROLLER, SET_CONTROLLER, dry_run};
-use hcp_etcd::internal::denial::{Asker, Denial};
-use hcp_etcd::internal::references::{MissingReference, missing};
+use hcp_core::internal::admission::{self, REPLICA_CONTROLLER, SET_CONTROLLER, dry_run};
+use hcp_core::internal::denial::{Asker, Denial};
+use hcp_core::internal::references::{MissingReference, missing};
 use kube::ResourceExt as _;
 use kube::api::DynamicObject;
 use serde_json::{Value, json};

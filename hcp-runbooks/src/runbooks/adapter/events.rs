@@ -1,8 +1,8 @@
 //! Finds the Event that explains a wait.
 
+use hcp_core::internal::denial::one_line;
 use hcp_core::jiff::Timestamp;
 use hcp_core::list_in_pages;
-use hcp_etcd::internal::denial::one_line;
 use k8s_openapi::api::core::v1::{Event, Pod};
 use kube::api::{ListParams, ObjectMeta};
 

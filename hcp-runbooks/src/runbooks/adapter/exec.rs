@@ -2,7 +2,7 @@
 
 use std::io;
 
-use hcp_etcd::kube::shell::{PodShell, ShellError};
+use hcp_etcd::internal::shell::{PodShell, ShellError};
 use tokio::io::AsyncWrite;
 use tokio::time::timeout;
 

@@ -8,7 +8,7 @@ use futures_util::future::{join_all, try_join};
 use hcp_etcd::backup::Backup;
 use hcp_etcd::internal::data_directory::{ClusterSettings, DataDirectory};
 use hcp_etcd::internal::sender::{self, Encoding, Receiver};
-use hcp_etcd::kube::shell::ShellError;
+use hcp_etcd::internal::shell::ShellError;
 use tokio::io::{AsyncRead, AsyncReadExt as _, copy, duplex, sink};
 
 use super::connection::Connection;

@@ -8,11 +8,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use hcp_core::Operator;
+use hcp_core::internal::denial::Denial;
+use hcp_core::internal::references::MissingReference;
 use hcp_core::jiff::Timestamp;
 use hcp_etcd::backup::{Backup, Flawed};
 use hcp_etcd::internal::data_path::HistoryRecords;
-use hcp_etcd::internal::denial::Denial;
-use hcp_etcd::internal::references::MissingReference;
 use hcp_etcd::snapshot::Sha256Digest;
 
 use super::effect::{Effect, Outcome};

@@ -6,7 +6,8 @@ use std::fmt;
 use hcp_core::pause::PauseError;
 use hcp_core::{NameError, kube_error};
 use hcp_etcd::backup::BackupError;
-use hcp_etcd::kube::{KubeError, api_remedy};
+use hcp_etcd::internal::api_remedy;
+use hcp_etcd::kube::KubeError;
 use hcp_etcd::recovery::{ApiError, ApiErrorKind, LogbookError, RecoveryError};
 
 use super::location::{Location, Side};

@@ -6,8 +6,8 @@
 use std::collections::BTreeSet;
 
 use fastrand::Rng;
-use hcp_etcd::internal::denial::{Asker, Denial};
-use hcp_etcd::kube::placement::CORDON;
+use hcp_core::internal::denial::{Asker, Denial};
+use hcp_core::internal::placement::CORDON;
 use serde_json::{from_value, json};
 
 use super::process::{Modelled, Run};

@@ -1,7 +1,7 @@
 //! One row for each refusal and warning of a restore's forecast.
 
-use hcp_etcd::internal::denial::{Asker, Denial};
-use hcp_etcd::internal::references::MissingReference;
+use hcp_core::internal::denial::{Asker, Denial};
+use hcp_core::internal::references::MissingReference;
 use serde_json::{Value, from_value, json};
 
 use super::bad_days::Trouble::{self, ArgoCd, Cordoned, Dead, Gone, Rolled, Upgraded};

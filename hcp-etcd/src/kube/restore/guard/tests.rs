@@ -2,10 +2,10 @@ use k8s_openapi::api::core::v1::Pod;
 use serde_json::{Value, from_value, json};
 
 use super::*;
-use crate::kube::placement::{CORDON, ManagementNode, NodeState};
-use crate::kube::restart::references::MissingReference;
-use crate::kube::restart::scheduling::MemberVolume;
 use crate::kube::restore::view::is_stopped;
+use crate::kube::scheduling::MemberVolume;
+use hcp_core::internal::placement::{CORDON, ManagementNode, NodeState};
+use hcp_core::internal::references::MissingReference;
 
 /// The number of answering members, a change, the ids of the refusals, and the ids of the risks.
 type Row = (usize, fn(&mut SetView), &'static str, &'static str);

@@ -4,8 +4,8 @@ use k8s_openapi::api::core::v1::{ContainerStatus, Pod};
 use kube::ResourceExt as _;
 
 use super::{HELPER, HOLD, IMAGE, RECEIVE, TOOLS, UNPACK};
-use crate::kube::restart::denial::one_line;
 use crate::kube::restore::view::{containers, node_of, problem_of};
+use hcp_core::internal::denial::one_line;
 
 #[derive(Debug, PartialEq, Eq)]
 pub(in crate::kube::restore) enum Helper {

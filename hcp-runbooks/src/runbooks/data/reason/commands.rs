@@ -1,8 +1,8 @@
 //! The commands of remedies.
 
+use hcp_core::internal::commands::uncordon;
 use hcp_core::pause::Target;
 use hcp_core::{OPERATOR_NAMESPACE, OtherCluster, ShellCommand};
-use hcp_etcd::internal::commands::uncordon;
 use hcp_etcd::internal::scheduling::Unplaced;
 use serde_json::json;
 

@@ -13,9 +13,9 @@ mod subject;
 use hcp_core::ShellCommand;
 use hcp_core::jiff::Timestamp;
 
-use hcp_etcd::internal::commands::undo_rollout;
-use hcp_etcd::internal::quota::raising;
-use hcp_etcd::internal::references::MissingReference;
+use hcp_core::internal::commands::undo_rollout;
+use hcp_core::internal::quota::raising;
+use hcp_core::internal::references::MissingReference;
 
 use self::subject::join_subjects;
 use super::commands::{enlarge_volume, fence, patch_cluster, placing, remedy_command};

@@ -2,8 +2,8 @@
 
 use hcp_core::jiff::SignedDuration;
 
-use hcp_etcd::internal::commands::undo_rollout;
-use hcp_etcd::internal::references::MissingReference;
+use hcp_core::internal::commands::undo_rollout;
+use hcp_core::internal::references::MissingReference;
 
 use super::commands::{on_side, remedy_command, restart_dns};
 use super::text::reasons;

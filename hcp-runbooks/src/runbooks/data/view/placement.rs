@@ -1,8 +1,8 @@
 //! The nodes of a management cluster, and what pods and volumes demand of them.
 
-pub(crate) use hcp_etcd::internal::quota::Overdraft;
+pub(crate) use hcp_core::internal::placement::{Demands, ManagementNode, NodeState};
+pub(crate) use hcp_core::internal::quota::Overdraft;
 pub(crate) use hcp_etcd::internal::scheduling::{MemberVolume, unschedulable};
-pub(crate) use hcp_etcd::kube::placement::{Demands, ManagementNode, NodeState};
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
 

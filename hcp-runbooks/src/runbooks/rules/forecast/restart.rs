@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use hcp_etcd::internal::denial::Denial;
-use hcp_etcd::internal::references::MissingReference;
+use hcp_core::internal::denial::Denial;
+use hcp_core::internal::references::MissingReference;
 use hcp_etcd::internal::scheduling::Consequence;
 
 use super::{Forecast, StopScope};

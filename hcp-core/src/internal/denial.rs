@@ -1,6 +1,6 @@
 //! The answers of admission to the dry run of a pod.
 
-use hcp_core::redact;
+use crate::redact;
 
 /// A pod that the API server would not create.
 #[derive(Clone, Debug, PartialEq)]

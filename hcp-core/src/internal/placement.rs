@@ -1,25 +1,18 @@
 //! The nodes of a cluster, and what pods and volumes demand of them. Pure.
 
-#![expect(
-    clippy::exhaustive_structs,
-    clippy::exhaustive_enums,
-    clippy::must_use_candidate,
-    reason = "only the runbooks use these plain data"
-)]
-
 use std::collections::BTreeMap;
 
-use k8s_openapi::api::core::v1::{
-    NodeSelector, NodeSelectorRequirement, PodSpec, Taint, Toleration,
-};
+use k8s_openapi::api::core::v1::{NodeSelector, PodSpec, Taint, Toleration};
 use kube::ResourceExt as _;
 use kube::api::DynamicObject;
 use serde::Deserialize as _;
 use serde_json::Value;
 
+pub use super::scheduling::CORDON;
+use super::scheduling::{allows, tolerates};
+
 /// The taint with which a person or a fencing agent confirms that a node is off.
-pub(super) const OUT_OF_SERVICE: &str = "node.kubernetes.io/out-of-service";
-pub const CORDON: &str = "node.kubernetes.io/unschedulable";
+pub const OUT_OF_SERVICE: &str = "node.kubernetes.io/out-of-service";
 /// These taints only repeat the condition `Ready`.
 const OF_READINESS: [&str; 2] = ["node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"];
 
@@ -80,27 +73,7 @@ impl ManagementNode {
 
     /// Returns `true` if a required node affinity allows this node.
     pub fn matches(&self, affinity: Option<&NodeSelector>) -> bool {
-        let Some(affinity) = affinity else { return true };
-        affinity.node_selector_terms.iter().any(|term| {
-            let mut labels = term.match_expressions.iter().flatten();
-            labels.all(|rule| holds(rule, self.labels.get(&rule.key)))
-                && term.match_fields.iter().flatten().all(|rule| holds(rule, Some(&self.name)))
-        })
-    }
-}
-
-fn holds(rule: &NodeSelectorRequirement, value: Option<&String>) -> bool {
-    let values = rule.values.as_deref().unwrap_or_default();
-    let number = |text: Option<&String>| text?.parse::<i64>().ok();
-    let pair = || number(value).zip(number(values.first()));
-    match rule.operator.as_str() {
-        "In" => value.is_some_and(|value| values.contains(value)),
-        "NotIn" => value.is_none_or(|value| !values.contains(value)),
-        "Exists" => value.is_some(),
-        "DoesNotExist" => value.is_none(),
-        "Gt" => pair().is_some_and(|(value, limit)| value > limit),
-        "Lt" => pair().is_some_and(|(value, limit)| value < limit),
-        _ => true,
+        affinity.is_none_or(|affinity| allows(affinity, &self.name, &self.labels))
     }
 }
 
@@ -135,20 +108,8 @@ impl Demands {
 
     /// Returns the first taint of the node that keeps these pods away.
     pub fn repelling<'a>(&self, node: &'a ManagementNode) -> Option<&'a Taint> {
-        let fits = |wanted: Option<&str>, found: &str| {
-            wanted.is_none_or(|wanted| wanted.is_empty() || wanted == found)
-        };
-        let is_tolerated = |taint: &Taint| {
-            self.tolerations.iter().any(|toleration| {
-                let [own, wanted] =
-                    [&taint.value, &toleration.value].map(|value| value.as_deref().unwrap_or(""));
-                fits(toleration.key.as_deref(), &taint.key)
-                    && fits(toleration.effect.as_deref(), &taint.effect)
-                    && (toleration.operator.as_deref() == Some("Exists") || own == wanted)
-            })
-        };
         let counts = |taint: &&Taint| self.node.is_none() || taint.effect == "NoExecute";
-        node.taints.iter().filter(counts).find(|taint| !is_tolerated(taint))
+        node.taints.iter().filter(counts).find(|taint| !tolerates(&self.tolerations, taint))
     }
 }
 

@@ -2,11 +2,19 @@
 //!
 //! A stopped pod frees its own processors and memory, so requests are not added up.
 
+#![expect(
+    missing_docs,
+    clippy::exhaustive_structs,
+    clippy::exhaustive_enums,
+    clippy::must_use_candidate,
+    reason = "only the crates of this workspace use these items"
+)]
+
 use std::fmt;
 
 use k8s_openapi::api::core::v1::{NodeSelector, Pod};
 
-use crate::kube::placement::{CORDON, Demands, ManagementNode, NodeState};
+use hcp_core::internal::placement::{CORDON, Demands, ManagementNode, NodeState};
 
 /// The `PersistentVolume` of a member of etcd.
 #[derive(Clone, Debug, Default)]

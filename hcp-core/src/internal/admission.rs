@@ -1,8 +1,8 @@
 //! Asks the API server, with dry runs, whether a controller could create its pods. Changes nothing.
 
 use futures_util::future::try_join_all;
-use hyper::Request;
-use hyper::header::CONTENT_TYPE;
+use http::Request;
+use http::header::CONTENT_TYPE;
 use kube::api::ObjectMeta;
 use kube::{Client, Error};
 use serde_json::{Value, json};

@@ -1,12 +1,12 @@
 //! The quotas that would keep a stopped pod from returning. Pure.
 
-use hcp_core::ShellCommand;
+use crate::ShellCommand;
 use kube::ResourceExt as _;
 use kube::api::DynamicObject;
 use serde_json::json;
 
+use super::placement::items;
 use super::quantity::thousandths;
-use crate::kube::placement::items;
 
 /// A limit on pods that a `ResourceQuota` has set below their present use.
 #[derive(Clone, Debug)]

@@ -8,7 +8,7 @@ use kube::Client;
 use kube::api::{Api, ApiResource, DynamicObject, GroupVersionKind};
 use serde_json::Value;
 
-use crate::kube::placement::items;
+use super::placement::items;
 
 /// The needed keys, by the kind and the name of their object.
 type Needs<'a> = BTreeMap<(&'static str, &'a str), BTreeSet<&'a str>>;

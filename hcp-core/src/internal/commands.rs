@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 
-use hcp_core::ShellCommand;
+use crate::ShellCommand;
 
 /// Returns the command that lets pods onto a cordoned node.
 pub fn uncordon(node: &str) -> ShellCommand {
