@@ -15,7 +15,7 @@ use hcp::runbooks::{RunbookError, Stopped};
 
 use crate::hints::{backup_error, data_doubt, hint_after, of_plain_restore, with_hints};
 use crate::invocation::CLUSTER;
-use crate::output::note;
+use crate::service::log::note;
 
 pub(crate) const HELP: &str = "Exit codes: 0 done, 1 refused or needs attention, 2 wrong usage, \
                                3 failed or could not check, 130 interrupted";

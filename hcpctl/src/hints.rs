@@ -1,6 +1,7 @@
 //! The flags and commands for the next actions that the libraries name.
 
 mod doubts;
+mod replacement;
 pub(crate) mod store;
 
 use std::fmt;
@@ -14,7 +15,7 @@ use hcp::etcd::snapshot::RestoreError;
 use hcp::runbooks::RunbookError;
 
 pub(crate) use self::doubts::{data_doubt, doubt_with_hints};
-use crate::etcd::replace::{hints_for, replace_command};
+pub(crate) use self::replacement::{hints_for, replace_command};
 use crate::invocation;
 
 const NAME_LOG: &str = "to name the directory of the write-ahead log, add --wal-dir DIRECTORY";

@@ -3,20 +3,21 @@
 use std::time::Duration;
 
 use anyhow::Result;
+use hcp::etcd::diagnosis::{MemberDiagnosis, MemberState};
 use hcp::etcd::diagnosis::{Urgency, Verdict};
 use hcp::etcd::kube::{HostedEtcd, SetRestore, UnfinishedRestore};
 use hcp::etcd::recovery::{Depth, Reason, RecoveryPolicy, plan};
-use hcp::etcd::{Client, ClusterState, Diagnosis, MemberDiagnosis, MemberState};
+use hcp::etcd::{Client, ClusterState, Diagnosis};
 use serde_json::json;
 
 use crate::cluster::{Id, Kube};
 use crate::endpoints::{Endpoints, has_variables};
 use crate::exit::{Finding, Findings};
+use crate::hints::replace_command;
 use crate::output::Output;
 use crate::selection::{Answer, Selection};
 
 use super::next::Subject;
-use super::replace::replace_command;
 use super::target::Place;
 use super::{SNAPSHOTS, describe};
 
