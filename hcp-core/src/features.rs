@@ -135,7 +135,7 @@ impl FeatureSet {
     ///
     /// Source: `OpenShift`, `config/v1/types_feature.go`, and the documentation. `HyperShift` does not enforce the second part.
     #[must_use]
-    pub const fn is_final(&self) -> bool {
+    pub(crate) const fn is_final(&self) -> bool {
         !matches!(self, Self::Default | Self::Okd)
     }
 }

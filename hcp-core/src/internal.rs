@@ -30,3 +30,24 @@ pub mod references;
 #[cfg(any(feature = "api", feature = "workloads"))]
 pub mod scheduling;
 pub mod size;
+
+pub use crate::conditions::names::{hosted_cluster_conditions, node_pool_conditions, reasons};
+#[cfg(feature = "api")]
+pub use crate::facts::deviation::is_failing;
+#[cfg(feature = "api")]
+pub use crate::facts::machines::MachineSummary;
+#[cfg(feature = "api")]
+pub use crate::facts::messages::group_by_message;
+#[cfg(feature = "api")]
+pub use crate::facts::versions::PoolVersions;
+#[cfg(feature = "api")]
+pub use crate::facts::workload::Replicas;
+pub use crate::names::unchecked_control_plane_namespace;
+#[cfg(feature = "api")]
+pub use crate::pause::holds::{HELD_NODES_ANNOTATION, RESTORE_HOLD};
+#[cfg(feature = "api")]
+pub use crate::upgrade::rollout::nodes::{waits_for_control_plane, waits_for_nodes};
+#[cfg(feature = "api")]
+pub use crate::upgrade::rollout::pool::left_zero_at;
+#[cfg(feature = "api")]
+pub use crate::upgrade::rollout::restart::lacks_replicas;

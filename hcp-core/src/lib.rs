@@ -187,7 +187,6 @@ pub use kube;
 pub use kube_core;
 pub use names::{
     CAPI_PAUSED, NODE_POOL, NameError, OWN_REPLICAS, RUN_ANNOTATION, control_plane_namespace,
-    unchecked_control_plane_namespace,
 };
 pub use operator::{OPERATOR_NAMESPACE, Operator, OperatorError, SUPPORTED_VERSIONS};
 pub use path::{JsonPath, Step};

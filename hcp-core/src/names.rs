@@ -71,7 +71,6 @@ pub fn control_plane_namespace(namespace: &str, name: &str) -> Result<String, Na
 
 /// Returns the same as [`control_plane_namespace`], but does not check the names. Use it only for texts.
 #[must_use]
-#[doc(hidden)]
 pub fn unchecked_control_plane_namespace(namespace: &str, name: &str) -> String {
     format!("{namespace}-{}", name.replace('.', "-"))
 }

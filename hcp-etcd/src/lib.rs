@@ -151,18 +151,13 @@ pub use tokio;
 pub use tokio_util;
 
 pub use clock::{Clock, SystemClock};
-pub use diagnosis::{
-    ClusterState, Diagnosis, DiagnosisPolicy, Evidence, History, KnownBug, MemberDiagnosis,
-    MemberState, diagnose,
-};
+pub use diagnosis::{ClusterState, Diagnosis, DiagnosisPolicy, History, diagnose};
 #[cfg(feature = "grpc")]
 pub use grpc::{
     Client, ClientError, ClientOptions, DiscoveryError, FailedEndpoint, HealthCheck, OtherCluster,
-    SavedSnapshot, Secret, ServerVerifier, Tls, TlsError, Write,
+    SavedSnapshot, Secret, Tls, TlsError,
 };
 pub use health::Observation;
-#[doc(hidden)]
-pub use manual::ManualPage;
 #[cfg(feature = "metrics")]
 pub use metrics::EtcdMetrics;
 #[cfg(feature = "grpc")]

@@ -9,7 +9,6 @@ const ADDRESS: &str = match option_env!("HCP_MANUAL_URL") {
 };
 
 /// A page, by its file name without the extension. Without an address, its text is the path in the repository.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
 #[expect(clippy::exhaustive_structs, reason = "our other crates name their pages in constants")]
 pub struct ManualPage(pub &'static str);

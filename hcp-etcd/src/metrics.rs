@@ -157,7 +157,6 @@ impl EtcdMetrics {
 
     /// Says that a service is down which all monitors need, such as the Kubernetes API, or that it is back. During the outage,
     /// only a cluster with a pending repair counts as `blocked`. The host must report the outage itself.
-    #[doc(hidden)]
     pub fn set_outage(&self, is_outage: bool) {
         self.is_outage.store(is_outage, Ordering::Relaxed);
     }

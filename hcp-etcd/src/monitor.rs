@@ -245,7 +245,7 @@ impl<A: ClusterApi, C: MemberControl> Monitor<A, C> {
         let mut whole = Instant::now() + DAY * u32::try_from(random % 100).unwrap_or(0) / 100;
         let mut unproved = false;
         let mut was_unverified = false;
-        let mut window = crate::diagnosis::PerformanceWindow::default();
+        let mut window = crate::diagnosis::performance::PerformanceWindow::default();
         let mut outlook = Outlook::default();
         let mut recovers = false;
         loop {

@@ -246,7 +246,7 @@ hex_id!(ClusterId);
 impl EtcdUrl {
     /// Returns `true` if the URL is `https`.
     #[must_use]
-    pub const fn is_tls(&self) -> bool {
+    pub(crate) const fn is_tls(&self) -> bool {
         self.tls
     }
 

@@ -1,6 +1,7 @@
 //! References to hosted clusters.
 
-use hcp_core::{NameError, unchecked_control_plane_namespace};
+use hcp_core::NameError;
+use hcp_core::internal::unchecked_control_plane_namespace;
 
 /// The names and the id of a `HostedCluster`. They are not checked until [`Self::validate`] is called.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

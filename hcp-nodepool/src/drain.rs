@@ -282,7 +282,7 @@ impl Drain {
     }
 
     /// The pods that have to leave and cannot be evicted now.
-    pub fn blockers(&self) -> impl Iterator<Item = &PodStep> {
+    pub(crate) fn blockers(&self) -> impl Iterator<Item = &PodStep> {
         let waits =
             |pod: &&PodStep| !matches!(pod.step, Step::Evict | Step::Delete | Step::Skip(_));
         self.pods.iter().filter(move |pod| waits(pod) || pod.denial.is_some())

@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use hcp_etcd::ServerVerifier;
+use hcp_core::ServerVerifier;
 use http::Uri;
 use hyper_rustls::{FixedServerNameResolver, HttpsConnectorBuilder};
 use hyper_timeout::TimeoutConnector;

@@ -23,7 +23,7 @@ pub use self::metrics::MetricsConfig;
 pub use self::proxy::MetricsProxyConfig;
 pub use self::rules::{BackupRule, PoolRule, RepairRule};
 pub use self::standby::StandbyConfig;
-pub use hcp_etcd::backup::StoreConfig;
+use hcp_etcd::backup::StoreConfig;
 
 /// The lowest request limit. With fewer requests a second, one probe would wait too long.
 pub(crate) const LOWEST_LIMIT: u32 = 10;

@@ -88,7 +88,7 @@ use crate::status::problem::Scope;
 pub use self::unfinished::UnfinishedWork;
 pub use crate::config::{
     BackupRule, Config, ConfigError, EtcdConfig, InsideConfig, MetricsConfig, MetricsProxyConfig,
-    PoolRule, RepairRule, StandbyConfig, StoreConfig,
+    PoolRule, RepairRule, StandbyConfig,
 };
 pub use crate::incidents::{Reason, Severity};
 pub use crate::readers::files::{DumpFiles, DumpFilesError};

@@ -10,6 +10,7 @@ mod causes;
 pub(crate) mod cluster;
 pub(crate) mod command;
 mod conditions;
+pub(crate) mod downtime;
 pub(crate) mod etcd;
 pub(crate) mod evidence;
 pub(crate) mod fleet;
@@ -49,9 +50,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hcp_core::jiff::Timestamp;
 use hcp_core::upgrade::UpgradeProgress;
+use hcp_etcd::ClusterState;
 use hcp_etcd::backup::Backup;
+use hcp_etcd::diagnosis::MemberState;
 use hcp_etcd::recovery::Plan;
-use hcp_etcd::{ClusterState, MemberState};
 use serde::{Deserialize, Serialize};
 
 pub use self::acceptance::{Acceptance, AcceptedProblem};

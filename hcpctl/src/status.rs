@@ -4,8 +4,9 @@ use std::fmt::Display;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, anyhow, bail, ensure};
+use hcp::core::Printable;
+use hcp::core::internal::unchecked_control_plane_namespace;
 use hcp::core::jiff::Timestamp;
-use hcp::core::{Printable, unchecked_control_plane_namespace};
 use hcp::runtime::{ClusterObservation, DumpFiles, FleetStatus, Part, Severity, StatusQuery};
 use kube::ResourceExt as _;
 

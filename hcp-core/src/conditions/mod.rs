@@ -1,7 +1,7 @@
 //! Conditions: what controllers report about an object.
 
 mod condition;
-pub mod names;
+pub(crate) mod names;
 mod order;
 
 pub(crate) use condition::has_status;

@@ -20,14 +20,10 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
-mod deviation;
-mod machines;
-mod messages;
-mod versions;
-mod workload;
+pub(crate) mod deviation;
+pub(crate) mod machines;
+pub(crate) mod messages;
+pub(crate) mod versions;
+pub(crate) mod workload;
 
-pub use deviation::{Deviation, DeviationKind, is_failing};
-pub use machines::MachineSummary;
-pub use messages::group_by_message;
-pub use versions::PoolVersions;
-pub use workload::Replicas;
+pub use deviation::{Deviation, DeviationKind};

@@ -53,7 +53,6 @@ impl Document {
 
     /// Returns the place of a line of this text, counted from 1. Only a block (`|`) has lines of its own in the file.
     #[must_use]
-    #[doc(hidden)]
     pub fn place_of_line(&self, line: usize) -> Place {
         let place = self.place();
         Place {
@@ -130,7 +129,6 @@ impl Document {
 
     /// Converts the value to JSON. The last of repeated keys counts, as for Go programs that do not read strictly.
     #[must_use]
-    #[doc(hidden)]
     pub fn to_json_lossy(&self) -> Value {
         self.node.to_json()
     }
@@ -163,7 +161,6 @@ impl Document {
 
     /// Returns an error for each of the first 100 keys, at any depth, that repeat an earlier key of their map.
     #[must_use]
-    #[doc(hidden)]
     pub fn repeated_keys(&self) -> Vec<InputError> {
         let mut found = Vec::new();
         self.find_repeated(&self.node, &JsonPath::root, &mut found);
@@ -172,7 +169,6 @@ impl Document {
 
     /// Returns `true` for an object that [`Self::objects`] took out of a wrapper.
     #[must_use]
-    #[doc(hidden)]
     pub const fn is_wrapped(&self) -> bool {
         self.is_wrapped
     }

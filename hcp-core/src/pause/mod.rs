@@ -18,7 +18,7 @@
 
 mod effective;
 mod gap;
-mod holds;
+pub(crate) mod holds;
 mod leaks;
 mod marker;
 mod object;
@@ -37,8 +37,6 @@ pub use crate::client::pause::{
 };
 pub use effective::{EffectiveState, PausedKind, effective_state};
 pub use gap::{PauseGap, PauseWarning};
-#[doc(hidden)]
-pub use holds::{HELD_NODES_ANNOTATION, RESTORE_HOLD};
 pub use leaks::{LeakPolicy, PauseLeak, leaks};
 pub use marker::{MARKER_ANNOTATION, Marker, MarkerError, PauseOwner, PauseOwnerError};
 pub use object::Pausable;

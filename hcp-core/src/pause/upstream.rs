@@ -47,7 +47,7 @@ impl UpstreamInstant {
 
     /// Compares the time with a [`Timestamp`].
     #[must_use]
-    pub fn compare(self, other: Timestamp) -> Ordering {
+    pub(crate) fn compare(self, other: Timestamp) -> Ordering {
         (i128::from(self.unix_seconds) * 1_000_000_000 + i128::from(self.nanosecond))
             .cmp(&other.as_nanosecond())
     }

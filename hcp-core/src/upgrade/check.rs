@@ -136,7 +136,6 @@ impl UpgradeCheck {
 
     /// Returns the findings that matter if you follow [`Self::steps`]. They have a refusal only if the target cannot be reached.
     #[must_use]
-    #[doc(hidden)]
     pub fn findings_of_steps(&self) -> &[Finding<UpgradeRule>] {
         &self.findings_of_steps
     }

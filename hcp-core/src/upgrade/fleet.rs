@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::rollout::loaded_architecture;
 use crate::api::read::{ApiObject, ReadError, ReadRule};
 use crate::api::{HostedCluster, NodePool};
-use crate::facts::Replicas;
+use crate::facts::workload::Replicas;
 use crate::operator::{OPERATOR_NAMESPACE, Operator, SUPPORTED_VERSIONS};
 use crate::platform::Architecture;
 use crate::version::ReleaseVersion;

@@ -95,7 +95,7 @@ impl<'a> Judge<'a> {
         self.check_obstacles(None, self.subject.object.spec.paused_until.as_deref(), conditions);
         let annotations = self.subject.object.metadata.annotations.as_ref();
         if let Some(nodes) =
-            annotations.and_then(|all| all.get(crate::pause::HELD_NODES_ANNOTATION)).cloned()
+            annotations.and_then(|all| all.get(crate::pause::holds::HELD_NODES_ANNOTATION)).cloned()
         {
             self.add(
                 Severity::Refusal,

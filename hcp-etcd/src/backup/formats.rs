@@ -26,7 +26,7 @@ pub(super) mod orphan;
 pub(super) mod pipe;
 pub(super) mod protection;
 pub(super) mod refusal;
-pub(super) mod run;
+pub(crate) mod run;
 pub(super) mod sample;
 pub(super) mod settings;
 pub(super) mod signatures;

@@ -71,9 +71,9 @@
 
 // Each folder imports only those before it: formats, clouds, history, store, tasks.
 mod clouds;
-mod formats;
+pub(crate) mod formats;
 mod history;
-mod store;
+pub(crate) mod store;
 pub(crate) mod tasks;
 #[cfg(test)]
 mod tests;
@@ -96,7 +96,7 @@ pub use formats::moment::{Folded, Moment, Recorded, SegmentCheck, Span, Unproved
 pub use formats::orphan::OrphanSnapshot;
 pub use formats::protection::MissingProtection;
 pub use formats::refusal::{RestoreRefusal, Survivor};
-pub use formats::run::{DataPlace, FoldRecipe};
+pub use formats::run::DataPlace;
 #[cfg(feature = "signatures")]
 pub use formats::signing_keys::{SigningKey, TrustedKeys};
 pub use formats::summary::BackupSummary;
@@ -109,7 +109,6 @@ pub use store::config::StoreConfig;
 pub use store::drill::Drill;
 #[cfg(feature = "gcs")]
 pub use store::gcs::GcsConfig;
-pub use store::scratch::Scratch;
 pub use store::verification::Verification;
 pub use store::{BackupStore, Chosen, LocalFold};
 pub use tasks::continuous::{Recorder, Recording};
@@ -123,4 +122,3 @@ pub use tasks::restore::{HostOptions, HostRestore, HostRestored, RestoreRequest}
 pub use tasks::schedule::Schedule;
 pub use tasks::scheduler::Backups;
 pub use tasks::supervisor::Supervisor;
-pub use tasks::tail::{Tail, send_tail};

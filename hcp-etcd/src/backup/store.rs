@@ -32,7 +32,7 @@ mod prune;
 mod records;
 mod remembered;
 pub(super) mod restores;
-pub(super) mod scratch;
+pub(crate) mod scratch;
 pub(super) mod segment;
 pub(super) mod segments;
 mod sign;
@@ -309,7 +309,6 @@ impl BackupStore {
     /// Returns `true` if the store has `age` recipients (public keys). Only such a store can save
     /// an attachment, which is an encrypted extra file beside a snapshot.
     #[must_use]
-    #[doc(hidden)]
     pub fn has_recipients(&self) -> bool {
         !self.codec.public_keys().is_empty()
     }

@@ -13,7 +13,7 @@ pub(crate) mod restore;
 pub(super) mod schedule;
 pub(super) mod scheduler;
 pub(super) mod supervisor;
-pub(super) mod tail;
+pub(crate) mod tail;
 #[cfg(test)]
 mod tests;
 mod underway;

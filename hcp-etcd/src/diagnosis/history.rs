@@ -26,18 +26,18 @@ const REPLACEMENT_MEMORY: Duration = Duration::from_secs(6 * 60 * 60);
 #[serde(from = "StoredHistory")]
 pub struct History {
     /// The time of the last diagnosis.
-    pub seen_at: Option<Timestamp>,
+    pub(crate) seen_at: Option<Timestamp>,
     /// The furthest position at which the cluster was seen.
     pub high_water: Option<HighWater>,
     /// The time since which linearizable reads fail, or `None` while they succeed.
-    pub quorum_lost_since: Option<Timestamp>,
+    pub(crate) quorum_lost_since: Option<Timestamp>,
     /// The time at which a recovery last removed the history of the keys, to free space.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub compacted_at: Option<Timestamp>,
+    pub(crate) compacted_at: Option<Timestamp>,
     /// The ids of data that a recovery has set aside, and that the cluster is proved to contain
     /// ([`ProcessObservation::data_id`]).
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
-    pub contained: BTreeSet<String>,
+    pub(crate) contained: BTreeSet<String>,
     /// The history of each member.
     pub members: BTreeMap<MemberName, MemberHistory>,
 }
@@ -69,13 +69,13 @@ pub struct HighWater {
     /// The position to which the cluster fell back. It stays until a person accepts the cluster, because clients go on
     /// writing, and the revision is soon higher than ever.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub fell_to: Option<Position>,
+    pub(crate) fell_to: Option<Position>,
     /// `true` if a corrupt store may have replaced the good ones. This also stays until a person accepts the cluster.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub overwritten: bool,
+    pub(crate) overwritten: bool,
     /// The time at which a person last accepted the cluster. Marks from before that do not count.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub accepted_at: Option<Timestamp>,
+    pub(crate) accepted_at: Option<Timestamp>,
 }
 
 /// The history of a member between two observations.
@@ -89,22 +89,22 @@ pub struct MemberHistory {
     /// The data with which the member last served in this cluster ([`ProcessObservation::data_id`]). The cluster
     /// contains what the member had then. Empty if no supervisor has reported the data. `None` if the member was never
     /// seen to serve.
-    pub served_with: Option<String>,
+    pub(crate) served_with: Option<String>,
     /// The revision of the cluster when the member last served.
-    pub served_until: u64,
+    pub(crate) served_until: u64,
     /// The processes of the other members at that time ([`ProcessObservation::process_id`]).
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    pub served_beside: BTreeMap<MemberName, String>,
+    pub(crate) served_beside: BTreeMap<MemberName, String>,
     /// The time since which the member has failed. Short periods without a failure do not reset it.
-    pub failing_since: Option<Timestamp>,
+    pub(crate) failing_since: Option<Timestamp>,
     /// The time since which the member fails for a reason that new data would not remove, such as a missing image or a broken
     /// network. When the reason ends, this time is taken out of [`failing_since`](Self::failing_since).
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub excused_since: Option<Timestamp>,
+    pub(crate) excused_since: Option<Timestamp>,
     /// The time since which the member does not answer, or `None` if it answered at the last observation.
-    pub silent_since: Option<Timestamp>,
+    pub(crate) silent_since: Option<Timestamp>,
     /// The time since which the member serves without a break.
-    pub good_since: Option<Timestamp>,
+    pub(crate) good_since: Option<Timestamp>,
     /// The cluster to which the member belonged when it last answered, if it was another one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub foreign: Option<ClusterId>,
@@ -120,18 +120,18 @@ pub struct MemberHistory {
     pub copied: bool,
     /// `true` if the member's store differed from others, and no majority has shown since which one is good.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub disputed: bool,
+    pub(crate) disputed: bool,
     /// `true` if the member had its present data during such a dispute, even if it was silent.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub undecided: bool,
     /// `true` if the member's store differed from that of a majority, and not all have agreed since.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub outvoted: bool,
+    pub(crate) outvoted: bool,
     /// `true` if the data may contain something that the cluster lacks. Either they appeared while the quorum was lost,
     /// or the member has served without most of the others, or so many other members have returned with other data that
     /// the cluster may have forgotten something.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub may_hold_more: bool,
+    pub(crate) may_hold_more: bool,
     /// The data that the member had at the last observation ([`ProcessObservation::data_id`]).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub data_id: Option<String>,
@@ -139,24 +139,24 @@ pub struct MemberHistory {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub process_id: Option<String>,
     /// The number of exits with these data since the member last served. Exits that somebody has caused do not count.
-    pub exits: u32,
+    pub(crate) exits: u32,
     /// The time of the last exit.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub exited_at: Option<Timestamp>,
+    pub(crate) exited_at: Option<Timestamp>,
     /// The number of times that a recovery has restarted the process since the member last served.
     pub restarts: u32,
     /// The time at which a recovery last restarted the process.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub restarted_at: Option<Timestamp>,
+    pub(crate) restarted_at: Option<Timestamp>,
     /// The time at which a recovery last defragmented the member.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub defragmented_at: Option<Timestamp>,
+    pub(crate) defragmented_at: Option<Timestamp>,
     /// The times at which the member was replaced within the last six hours.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub replaced: Vec<Timestamp>,
     /// The data that a replacement sets aside, while it is under way.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub condemned: Option<String>,
+    pub(crate) condemned: Option<String>,
 }
 
 /// The traffic that other members receive from a member that does not answer us.
@@ -181,10 +181,10 @@ pub struct Joining {
     #[serde(default)]
     pub received: u64,
     /// The time of the last progress.
-    pub advanced_at: Timestamp,
+    pub(crate) advanced_at: Timestamp,
     /// The time since which the member receives data without reporting a higher applied index.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub stalled_since: Option<Timestamp>,
+    pub(crate) stalled_since: Option<Timestamp>,
 }
 
 impl From<StoredHistory> for History {

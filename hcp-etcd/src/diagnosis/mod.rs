@@ -36,7 +36,7 @@ pub use failed_check::FailedCheck;
 pub use history::{Heard, HighWater, History, Joining, MemberHistory};
 pub use host_loss::{HostNeeded, MemberPlace};
 pub use lineage::LostHistory;
-pub use performance::{Elections, Performance, PerformanceWindow};
+pub use performance::{Elections, Performance};
 pub use verdict::Verdict;
 pub use warning::{Urgency, Warning};
 
@@ -89,20 +89,20 @@ pub struct Diagnosis {
     /// The result of comparing the members' stores.
     pub stores: Stores,
     /// The evidence that another cluster answers than before, or that the cluster lacks a part of its data.
-    pub lost_history: Option<LostHistory>,
+    pub(crate) lost_history: Option<LostHistory>,
     /// The position of the cluster, if a linearizable read succeeded.
     pub position: Option<HighWater>,
     /// The furthest position at which the cluster was ever seen.
     pub high_water: Option<HighWater>,
     /// The time since which linearizable reads fail, or `None` while they succeed.
-    pub quorum_lost_since: Option<Timestamp>,
+    pub(crate) quorum_lost_since: Option<Timestamp>,
     /// The time at which a recovery last removed the history of the keys, to free space.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub compacted_at: Option<Timestamp>,
+    pub(crate) compacted_at: Option<Timestamp>,
     /// The ids of data that a recovery has set aside, and that the cluster is proved to contain
     /// ([`ProcessObservation::data_id`]).
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub contained: BTreeSet<String>,
+    pub(crate) contained: BTreeSet<String>,
     /// Slow syncs and frequent elections. They change neither the state nor a plan. One observation
     /// cannot show them, so a `Monitor` or `Client::measure_performance` adds them.
     #[serde(default, skip_serializing_if = "Performance::is_empty")]
@@ -254,7 +254,7 @@ pub enum Stores {
 impl Stores {
     /// Returns `true` if the members that differ are known.
     #[must_use]
-    pub const fn minority_is_known(self) -> bool {
+    pub(crate) const fn minority_is_known(self) -> bool {
         matches!(self, Self::PartlyCompared | Self::MinorityDiffers)
     }
 }
@@ -297,8 +297,7 @@ impl Diagnosis {
     /// Returns a member that answers and has no leader, while the tunnels to most others fail. The
     /// state is unknown then, but the quorum is probably lost.
     #[must_use]
-    #[doc(hidden)]
-    pub fn leaderless_survivor(&self) -> Option<&MemberDiagnosis> {
+    pub(crate) fn leaderless_survivor(&self) -> Option<&MemberDiagnosis> {
         let mut faults = self.members.iter().filter_map(MemberDiagnosis::hidden_by);
         let is_hidden = self.cluster == ClusterState::Unknown
             && !self.is_quorum_proved()
@@ -326,7 +325,7 @@ impl Diagnosis {
     ///
     /// Members that do not serve in that cluster are then replaced, and their data are set aside.
     #[must_use]
-    pub fn accepted(&self) -> Option<History> {
+    pub(crate) fn accepted(&self) -> Option<History> {
         let mut history = self.history();
         history.high_water = Some(HighWater { accepted_at: Some(self.made_at), ..self.position? });
         // The new cluster may lack what the old one contained.
@@ -350,7 +349,7 @@ impl Diagnosis {
     /// Without a quorum, it is the most advanced member that answers. If that is not good enough, check
     /// [`MemberDiagnosis::is_healthy_voter`]. `None` if all members that answer have bad data.
     #[must_use]
-    pub fn snapshot_source(&self) -> Option<&MemberDiagnosis> {
+    pub(crate) fn snapshot_source(&self) -> Option<&MemberDiagnosis> {
         self.snapshot_source_among(|_| true)
     }
 
@@ -438,7 +437,7 @@ impl MemberDiagnosis {
 
     /// Returns `true` if the member is in the member list, but not a started voter yet.
     #[must_use]
-    pub fn is_joining(&self) -> bool {
+    pub(crate) fn is_joining(&self) -> bool {
         self.seat.is_some_and(|seat| seat.role == Role::Learner || !seat.started)
     }
 
@@ -457,7 +456,6 @@ impl MemberDiagnosis {
 
 impl MemberState {
     /// The names of all states.
-    #[doc(hidden)]
     pub const NAMES: [&str; 14] = [
         "healthy",
         "lagging",

@@ -61,7 +61,6 @@ pub enum Urgency {
 impl Urgency {
     /// Judges the used share of a quota or a volume, in percent: 75 is reported, and 90 is critical.
     #[must_use]
-    #[doc(hidden)]
     pub const fn of_space(percent: u64) -> Option<Self> {
         match percent {
             ..75 => None,
@@ -72,7 +71,6 @@ impl Urgency {
 
     /// Judges a certificate whose issuer is unknown. The last three days are critical.
     #[must_use]
-    #[doc(hidden)]
     pub fn of_certificate(begins: Timestamp, ends: Timestamp, now: Timestamp) -> Option<Self> {
         let left = ends.duration_since(now);
         if left < CRITICAL {

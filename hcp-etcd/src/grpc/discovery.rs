@@ -45,7 +45,7 @@ impl Client {
     ///
     /// The client reaches each member at the member's advertised URL, or else at the endpoint where
     /// the member has answered. If neither works, and no other member reports the member as down, a
-    /// diagnosis calls the member [not checked](crate::MemberDiagnosis::is_checked). A member
+    /// diagnosis calls the member [not checked](crate::diagnosis::MemberDiagnosis::is_checked). A member
     /// without a usable URL gets a placeholder URL below `.invalid` in the
     /// [`topology`](Self::topology). The topology's name is `etcd/CLUSTER-ID`.
     ///

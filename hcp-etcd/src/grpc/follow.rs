@@ -12,7 +12,7 @@ use super::link::{Deadline, Link};
 use super::origin::Origin;
 use super::{Client, Inner, probe};
 use crate::health::{ListedMember, ProbeError};
-use crate::snapshot::raised_revision;
+use crate::snapshot::restore::raised_revision;
 use crate::topology::{ClusterId, EtcdUrl, Topology, TopologyMember};
 
 /// The time after which a member without a usable address is looked for again.

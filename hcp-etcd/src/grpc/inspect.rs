@@ -48,7 +48,6 @@ impl Client {
     /// # Errors
     /// [`ApiError`] if a call fails, or the member is not in `cluster`.
     #[cfg(feature = "backup")]
-    #[doc(hidden)]
     pub async fn each_size(
         &self,
         member: &MemberName,

@@ -55,7 +55,6 @@ use origin::Origin;
 pub(crate) use connect::Renewal;
 pub use discovery_error::{DiscoveryError, FailedEndpoint};
 pub use follow::OtherCluster;
-pub use hcp_core::ServerVerifier;
 pub use health_check::HealthCheck;
 pub(crate) use route::Route;
 pub use secret::Secret;

@@ -10,7 +10,8 @@ use tokio::task::spawn_blocking;
 use crate::diagnosis::{DiagnosisPolicy, History, diagnose};
 use crate::health::ProbeError;
 use crate::recovery::{ApiError, ApiErrorKind, Depth};
-use crate::snapshot::{Incoming, Sha256Digest, SnapshotError, SnapshotWriter, VerifiedSnapshot};
+use crate::snapshot::writer::SnapshotWriter;
+use crate::snapshot::{Incoming, Sha256Digest, SnapshotError, VerifiedSnapshot};
 use crate::topology::{ClusterId, MemberName};
 
 use super::link::Deadline;

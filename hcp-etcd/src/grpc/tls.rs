@@ -7,15 +7,13 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use hcp_core::Reloading;
 use hcp_core::internal::pem;
+use hcp_core::{Reloading, ServerVerifier};
 use jiff::Timestamp;
 use rustls::ClientConfig;
 use rustls::client::Resumption;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
-
-use super::ServerVerifier;
 
 /// The TLS configuration of connections: a trusted CA and, usually, a client certificate with its key.
 ///

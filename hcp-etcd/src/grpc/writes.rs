@@ -13,7 +13,6 @@ use super::link::{Deadline, Session};
 /// A write that [`Client::first_write_after`] has found.
 #[non_exhaustive]
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum Write {
     /// A client has written this key.
     Put(String),
@@ -33,7 +32,6 @@ impl Client {
     ///
     /// # Errors
     /// [`ApiError`] if no member has a quorum.
-    #[doc(hidden)]
     pub async fn first_write_after(&self, revision: u64) -> Result<Option<Write>, ApiError> {
         let options = &self.inner.options;
         let revision = i64::try_from(revision).unwrap_or(i64::MAX);
@@ -55,7 +53,6 @@ impl Client {
     ///
     /// # Errors
     /// [`ApiError`] if no member has a quorum.
-    #[doc(hidden)]
     pub async fn last_writes(&self, prefix: &str) -> Result<BTreeMap<String, u64>, ApiError> {
         let found = self.ask_any("Range", |session| async move {
             let reading = async {

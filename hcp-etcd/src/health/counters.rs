@@ -10,20 +10,20 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Counters {
     /// The number of syncs of the write-ahead log.
-    pub syncs: u64,
+    pub(crate) syncs: u64,
     /// The number of these that took more than 64 ms.
-    pub slow_syncs: u64,
+    pub(crate) slow_syncs: u64,
     /// The time of all syncs.
     #[serde(rename = "sync_time_ms", with = "crate::time::millis")]
-    pub sync_time: Duration,
+    pub(crate) sync_time: Duration,
     /// The number of leaders that the member has followed.
-    pub leader_changes: u64,
+    pub(crate) leader_changes: u64,
 }
 
 impl Counters {
     /// Reads the text of a member's `/metrics`. Returns `None` if a series is missing.
     #[must_use]
-    pub fn from_metrics(text: &str) -> Option<Self> {
+    pub(crate) fn from_metrics(text: &str) -> Option<Self> {
         let value = |series: &str| -> Option<f64> {
             text.split_once(&format!("\n{series} "))?.1.lines().next()?.parse().ok()
         };

@@ -136,7 +136,7 @@ pub struct Status {
     /// The raft term.
     pub raft_term: u64,
     /// The highest raft index that the member knows to be committed.
-    pub raft_index: u64,
+    pub(crate) raft_index: u64,
     /// The highest raft index that is applied to the store.
     pub applied_index: u64,
     /// The applied index of an earlier answer in the same probe. It is older than `revision`.
@@ -343,7 +343,7 @@ impl Status {
 impl Space {
     /// Returns the number of bytes that a defragmentation gives back.
     #[must_use]
-    pub const fn free(&self) -> u64 {
+    pub(crate) const fn free(&self) -> u64 {
         self.size.saturating_sub(self.in_use)
     }
 }
@@ -363,7 +363,7 @@ impl ListedMember {
 
     /// Returns `true` if the member has started at least once. Only then has it published its name and client URLs.
     #[must_use]
-    pub const fn is_started(&self) -> bool {
+    pub(crate) const fn is_started(&self) -> bool {
         !self.name.is_empty() || !self.client_urls.is_empty()
     }
 }

@@ -19,7 +19,7 @@ pub struct ProcessObservation {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_exit: Option<LastExit>,
     /// The latest revision in the database of a stopped member, if the supervisor can read the file
-    /// ([`snapshot::latest_revision`](crate::snapshot::latest_revision)).
+    /// ([`snapshot::latest_revision`](crate::snapshot::compare::latest_revision)).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revision: Option<u64>,
     /// An id that changes with each start of the process, such as its process id with its start time, or a pod's UID
@@ -215,7 +215,7 @@ impl ExitCause {
 
     /// Returns `true` if the member can only recover with a new, empty data directory and a new member id.
     #[must_use]
-    pub const fn needs_new_data(self) -> bool {
+    pub(crate) const fn needs_new_data(self) -> bool {
         matches!(
             self,
             Self::LogLost
@@ -236,7 +236,7 @@ impl ExitCause {
 
     /// Returns `true` if files of the member are damaged.
     #[must_use]
-    pub const fn is_damage(self) -> bool {
+    pub(crate) const fn is_damage(self) -> bool {
         matches!(self, Self::WalCorrupt | Self::BackendCorrupt)
     }
 

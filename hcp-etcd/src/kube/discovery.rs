@@ -452,7 +452,6 @@ pub(super) async fn answer<T>(
 }
 
 /// Returns the advice for a request that the Kubernetes API has refused, or has not answered.
-#[doc(hidden)]
 #[must_use]
 pub fn api_remedy(error: &kube::Error) -> &'static str {
     let kube::Error::Api(status) = error else {

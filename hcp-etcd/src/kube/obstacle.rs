@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::Serialize;
 
-use crate::ManualPage;
+use crate::manual::ManualPage;
 
 const OTHER_LAYOUTS: ManualPage = ManualPage("REPAIR-A-STATEFULSET");
 /// The way to change an immutable field.

@@ -377,7 +377,7 @@ impl ControlError {
 
     /// Returns `true` if another program works on the members.
     #[must_use]
-    pub const fn is_busy(&self) -> bool {
+    pub(crate) const fn is_busy(&self) -> bool {
         matches!(self.cause, Cause::Busy)
     }
 

@@ -34,7 +34,7 @@ pub struct SnapshotContents {
     /// Do not compare it with a member's HashKV, which covers other bytes.
     pub hash: u32,
     /// A CRC-32C of bucket `key` alone. It is equal for members with the same history.
-    pub revisions_hash: u32,
+    pub(crate) revisions_hash: u32,
     /// The main revision of the newest entry. 0 if the store has never contained a key.
     pub revision: u64,
     /// The number of entries in all buckets, as `etcdutl` 3.5 counts them: every kept revision, and etcd's own records.

@@ -19,7 +19,7 @@ mod alarms;
 mod bolt;
 mod bucket;
 mod builder;
-mod compare;
+pub(crate) mod compare;
 mod contents;
 pub(crate) mod copy_mark;
 pub(crate) mod data_dir;
@@ -46,7 +46,7 @@ mod source;
 mod tree;
 mod usage;
 pub(crate) mod wal;
-mod writer;
+pub(crate) mod writer;
 
 use std::fs::{self, File};
 use std::ops::Deref;
@@ -56,17 +56,16 @@ use std::thread;
 
 use serde::{Deserialize, Serialize};
 
-pub use self::compare::{Comparison, compare, latest_revision};
+pub use self::compare::{Comparison, compare};
 pub use self::contents::SnapshotContents;
 pub use self::digest::{ParseDigestError, Sha256Digest};
 pub use self::error::{Place, Rule, SnapshotError};
 pub use self::member::SnapshotMember;
 pub use self::read::{Index, IndexEntry, read};
-pub use self::restore::{RestoreOptions, Restored, raised_revision, restore, restore_with};
+pub use self::restore::{RestoreOptions, Restored, restore, restore_with};
 pub use self::restore_error::RestoreError;
 pub use self::restore_member::RestoreMember;
 pub use self::usage::{EncryptionKey, PrefixUsage};
-pub use self::writer::SnapshotWriter;
 
 #[cfg(feature = "grpc")]
 pub(crate) use self::incoming::Incoming;

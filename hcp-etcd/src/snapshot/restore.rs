@@ -129,7 +129,6 @@ pub fn restore(snapshot: &Path, members: &[RestoreMember]) -> Result<Restored, R
 /// An earlier restore may have raised the revision, and its data may be lost. So the new revision grows with the time.
 /// This holds only if all restores of a cluster use this function.
 #[must_use]
-#[doc(hidden)]
 pub fn raised_revision(latest: u64, now: Timestamp) -> u64 {
     let by_time = u64::try_from(now.as_millisecond()).unwrap_or(0).saturating_mul(WRITES);
     // If a clock was wrong, there must be room for later writes.

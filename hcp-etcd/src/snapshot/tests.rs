@@ -441,8 +441,8 @@ proptest! {
 #[test]
 fn a_later_snapshot_contains_an_earlier_database() {
     let (earlier, later) = (data("small.db"), data("tree.db"));
-    assert_eq!(latest_revision(&earlier).unwrap(), 67);
-    assert_eq!(latest_revision(&later).unwrap(), 79);
+    assert_eq!(compare::latest_revision(&earlier).unwrap(), 67);
+    assert_eq!(compare::latest_revision(&later).unwrap(), 79);
     assert_eq!(compare(&earlier, &later), Comparison::Contained);
     assert_eq!(compare(&earlier, &earlier), Comparison::Contained);
     assert_eq!(compare(&later, &earlier), Comparison::Missing);

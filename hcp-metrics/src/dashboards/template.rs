@@ -70,7 +70,7 @@ impl<'a> TemplateSource<'a> {
     /// The name of the ConfigMap. It belongs in the namespace of the operator.
     pub const CONFIG_MAP: &'static str = "monitoring-dashboard-template";
     /// The key in the ConfigMap.
-    pub const KEY: &'static str = "template";
+    pub(crate) const KEY: &'static str = "template";
 
     /// Looks for the template in the `data` of the ConfigMap. Use `None` if the ConfigMap does not exist.
     #[must_use]

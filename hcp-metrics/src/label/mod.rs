@@ -51,13 +51,13 @@ pub enum NameScheme {
 impl NameScheme {
     /// Returns `true` if `name` is a valid label name.
     #[must_use]
-    pub fn allows_label(self, name: &str) -> bool {
+    pub(crate) fn allows_label(self, name: &str) -> bool {
         self.allows(name, false)
     }
 
     /// Returns `true` if `name` is a valid metric name.
     #[must_use]
-    pub fn allows_metric(self, name: &str) -> bool {
+    pub(crate) fn allows_metric(self, name: &str) -> bool {
         self.allows(name, true)
     }
 

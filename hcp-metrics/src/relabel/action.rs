@@ -74,7 +74,7 @@ impl Action {
 
     /// Returns `true` if the action only keeps or drops series, and never changes a label.
     #[must_use]
-    pub const fn is_filter(self) -> bool {
+    pub(crate) const fn is_filter(self) -> bool {
         matches!(self, Self::Keep | Self::Drop | Self::KeepEqual | Self::DropEqual)
     }
 

@@ -154,7 +154,7 @@ impl Rules {
 
     /// Returns `true` if the rules only keep or drop whole series, and never change a label.
     #[must_use]
-    pub fn is_filter(&self) -> bool {
+    pub(crate) fn is_filter(&self) -> bool {
         self.0.rules.iter().all(|rule| rule.action.is_filter())
     }
 

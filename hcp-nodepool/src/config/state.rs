@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hcp_core::api::read::ReadError;
 use hcp_core::api::{HostedCluster, LocalObjectReference, NodePool};
-use hcp_core::{JsonPath, NODE_POOL, unchecked_control_plane_namespace};
+use hcp_core::internal::unchecked_control_plane_namespace;
+use hcp_core::{JsonPath, NODE_POOL};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube_core::{Resource, ResourceExt as _};
 

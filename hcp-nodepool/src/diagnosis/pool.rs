@@ -1,16 +1,13 @@
 //! [`diagnose`]: collects the holds of a pool, and decides which ones need a person.
 
 use hcp_core::api::NodePool;
-use hcp_core::conditions::names::hosted_cluster_conditions::RECONCILIATION_ACTIVE;
-use hcp_core::conditions::names::node_pool_conditions::{
-    REACHED_IGNITION_ENDPOINT, ROLLOUT_PROGRESSING,
-};
 use hcp_core::conditions::{ConditionStatus, find};
-use hcp_core::pause::RESTORE_HOLD;
+use hcp_core::internal::RESTORE_HOLD;
+use hcp_core::internal::hosted_cluster_conditions::RECONCILIATION_ACTIVE;
+use hcp_core::internal::node_pool_conditions::{REACHED_IGNITION_ENDPOINT, ROLLOUT_PROGRESSING};
+use hcp_core::internal::waits_for_control_plane;
 use hcp_core::platform::PlatformType;
-use hcp_core::upgrade::rollout::{
-    Phase, RolloutPolicy, RolloutState, Stuck, pool_rollout, waits_for_control_plane,
-};
+use hcp_core::upgrade::rollout::{Phase, RolloutPolicy, RolloutState, Stuck, pool_rollout};
 use hcp_core::{CAPI_PAUSED, Rule as _};
 use jiff::{SignedDuration, Timestamp};
 use kube_core::{DynamicObject, ResourceExt as _};

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use hcp_core::api::{HostedCluster, NodePool};
-use hcp_core::facts::PoolVersions;
+use hcp_core::internal::PoolVersions;
 use hcp_core::version::{ReleaseVersion, SkewRule};
 
 #[derive(Clone, PartialEq)]

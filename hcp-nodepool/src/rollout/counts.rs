@@ -2,7 +2,7 @@
 
 use hcp_core::api::NodePool;
 use hcp_core::conditions::find;
-use hcp_core::conditions::names::node_pool_conditions::ROLLOUT_PROGRESSING;
+use hcp_core::internal::node_pool_conditions::ROLLOUT_PROGRESSING;
 
 /// The numbers of nodes in the controller's last plan for a pool.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -192,7 +192,7 @@ impl Node {
 
     /// Returns `true` if the node has been ready at least once.
     #[must_use]
-    pub fn has_been_ready(&self) -> bool {
+    pub(crate) fn has_been_ready(&self) -> bool {
         self.ready || self.since > self.created
     }
 

@@ -1,8 +1,8 @@
 //! Finds out where one cluster stands, without regard to the others.
 
 use hcp_core::api::{HostedCluster, NodePool};
-use hcp_core::conditions::names::node_pool_conditions::{ROLLOUT_PROGRESSING, UPDATING_VERSION};
 use hcp_core::conditions::{Condition, find};
+use hcp_core::internal::node_pool_conditions::{ROLLOUT_PROGRESSING, UPDATING_VERSION};
 use hcp_core::jiff::Timestamp;
 use hcp_core::upgrade::rollout::{RolloutState, cluster_state, pool_rollout, pool_state};
 use hcp_core::upgrade::{Cluster, Step, UpgradeCheck, UpgradePolicy, UpgradeRecord, UpgradeRule};

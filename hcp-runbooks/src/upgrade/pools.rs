@@ -6,8 +6,8 @@
 use std::collections::BTreeSet;
 
 use hcp_core::api::NodePool;
-use hcp_core::conditions::names::node_pool_conditions::UPDATING_VERSION;
 use hcp_core::conditions::{ConditionStatus, find};
+use hcp_core::internal::node_pool_conditions::UPDATING_VERSION;
 use hcp_core::jiff::Timestamp;
 use hcp_core::upgrade::rollout::{pool_rollout, pool_state};
 use hcp_core::upgrade::{Cluster, Release, Source, Step, UpgradePolicy, UpgradeRule};

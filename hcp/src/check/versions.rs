@@ -1,7 +1,7 @@
 //! The versions of node pools, compared with their control plane.
 
 use hcp_core::api::{HostedCluster, NodePool};
-use hcp_core::facts::PoolVersions;
+use hcp_core::internal::PoolVersions;
 use hcp_core::{Finding, JsonPath, Severity};
 
 use super::pools::object_name;

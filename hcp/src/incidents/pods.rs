@@ -10,8 +10,8 @@ mod uncreated;
 use std::collections::{BTreeMap, BTreeSet};
 
 use hcp_core::api::HostedCluster;
-use hcp_core::conditions::names::hosted_cluster_conditions::KUBE_API_SERVER_AVAILABLE;
 use hcp_core::conditions::{ConditionStatus, find};
+use hcp_core::internal::hosted_cluster_conditions::KUBE_API_SERVER_AVAILABLE;
 use hcp_core::jiff::{SignedDuration, Timestamp};
 
 pub(crate) use self::root::Dependencies;

@@ -2,8 +2,8 @@
 
 use hcp_core::api::HostedCluster;
 pub(crate) use hcp_core::internal::size::bytes as size;
+use hcp_core::internal::unchecked_control_plane_namespace;
 use hcp_core::jiff::Timestamp;
-use hcp_core::unchecked_control_plane_namespace;
 use serde_json::Value;
 
 /// The number of names that a sentence lists.

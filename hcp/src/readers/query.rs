@@ -24,7 +24,6 @@ use super::live::journal::Journals;
 use super::live::objects::{Kind, scope_of, slim};
 use super::live::{etcd, events, free_space, journal, nodes, operators, own_certificates, usage};
 use crate::causes::causes;
-use crate::config::StoreConfig;
 use crate::incidents::Reason;
 use crate::status::cluster::{Cluster, cluster_of, id};
 use crate::status::command::KnownStore;
@@ -32,6 +31,7 @@ use crate::status::fleet::{NotablePods, Surroundings};
 use crate::status::problem::{Problem, Scope};
 use crate::status::row::EtcdWatch;
 use crate::status::{ClusterObservation, FleetObservation, FleetStatus, Seen, backups};
+use hcp_etcd::backup::StoreConfig;
 
 /// The number of clusters that are looked at together.
 const PARALLEL: usize = 16;

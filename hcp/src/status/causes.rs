@@ -4,13 +4,13 @@
 
 use hcp_core::api::HostedCluster;
 use hcp_core::conditions::find;
-use hcp_core::conditions::names::hosted_cluster_conditions::{
+use hcp_core::internal::hosted_cluster_conditions::{
     DEGRADED, ETCD_AVAILABLE, ETCD_RECOVERY_ACTIVE, KUBE_API_SERVER_AVAILABLE,
     RECONCILIATION_ACTIVE, RECONCILIATION_SUCCEEDED,
 };
-use hcp_core::conditions::names::node_pool_conditions::ALL_NODES_HEALTHY;
-use hcp_core::conditions::names::reasons::NOT_FOUND;
-use hcp_core::facts::is_failing;
+use hcp_core::internal::is_failing;
+use hcp_core::internal::node_pool_conditions::ALL_NODES_HEALTHY;
+use hcp_core::internal::reasons::NOT_FOUND;
 
 use super::problem::{Fact, Problem, ProblemKind, Scope};
 use crate::NextAction;

@@ -9,8 +9,8 @@ use hcp_core::{OPERATOR_NAMESPACE, OtherCluster, ShellCommand};
 use super::problem::Problem;
 use super::{FleetStatus, ProblemStatus};
 use crate::NextAction;
-use crate::config::StoreConfig;
 use crate::incidents::ObjectName;
+use hcp_etcd::backup::StoreConfig;
 
 // A shell refuses a command with one of these placeholders. That is intended: without its
 // recipients, the command would put a plain snapshot into an encrypted store.

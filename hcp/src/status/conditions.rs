@@ -1,10 +1,10 @@
 //! The meaning that a status gives to the conditions that differ from the spec.
 
 use hcp_core::api::NodePool;
-use hcp_core::conditions::names::hosted_cluster_conditions::CLUSTER_VERSION_SUCCEEDING;
-use hcp_core::conditions::names::node_pool_conditions::REACHED_IGNITION_ENDPOINT;
 use hcp_core::conditions::{Condition, ConditionStatus};
 use hcp_core::facts::{Deviation, DeviationKind};
+use hcp_core::internal::hosted_cluster_conditions::CLUSTER_VERSION_SUCCEEDING;
+use hcp_core::internal::node_pool_conditions::REACHED_IGNITION_ENDPOINT;
 use hcp_core::jiff::Timestamp;
 use hcp_core::upgrade::obstacle;
 use hcp_core::upgrade::rollout::RolloutPolicy;

@@ -2,10 +2,11 @@
 
 use std::fmt;
 
+use hcp_etcd::diagnosis::MemberState;
 use hcp_etcd::diagnosis::Verdict;
 use hcp_etcd::health::{AlarmKind, ExitCause, Observation, ProbeErrorKind};
 use hcp_etcd::kube::Repairer;
-use hcp_etcd::{ClusterState, MemberState, Report};
+use hcp_etcd::{ClusterState, Report};
 
 use super::problem::{Fact, Problem, Scope};
 use crate::incidents::Reason;

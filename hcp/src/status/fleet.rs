@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use hcp_core::OPERATOR_NAMESPACE;
 use hcp_core::api::{HostedCluster, NodePool};
-use hcp_core::conditions::names::hosted_cluster_conditions::{DEGRADED, ETCD_AVAILABLE};
 use hcp_core::conditions::{ConditionStatus, find};
+use hcp_core::internal::hosted_cluster_conditions::{DEGRADED, ETCD_AVAILABLE};
 use hcp_core::jiff::Timestamp;
 use k8s_openapi::api::core::v1::Pod;
 

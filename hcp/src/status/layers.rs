@@ -1,6 +1,6 @@
 //! The layers of a cluster. If no node serves, the deepest broken layer is the cause of those above.
 
-use hcp_core::conditions::names::node_pool_conditions::{ALL_MACHINES_READY, ALL_NODES_HEALTHY};
+use hcp_core::internal::node_pool_conditions::{ALL_MACHINES_READY, ALL_NODES_HEALTHY};
 
 use super::causes::is_of_version;
 use super::problem::{Fact, Problem, ProblemKind, Scope};

@@ -1,6 +1,6 @@
 //! Shows the wait for a management node that reboots in an update as progress.
 
-use hcp_core::conditions::names::hosted_cluster_conditions::DEGRADED;
+use hcp_core::internal::hosted_cluster_conditions::DEGRADED;
 use hcp_core::jiff::Timestamp;
 
 use super::causes::{components, unavailable_deployments};

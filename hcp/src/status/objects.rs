@@ -4,36 +4,41 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hcp_core::api::{HostedCluster, NodePool, UpdateHistory};
-use hcp_core::conditions::names::hosted_cluster_conditions::{
+use hcp_core::conditions::{Condition, ConditionStatus, find};
+use hcp_core::facts::{Deviation, DeviationKind};
+use hcp_core::internal::HELD_NODES_ANNOTATION;
+use hcp_core::internal::MachineSummary;
+use hcp_core::internal::PoolVersions;
+use hcp_core::internal::hosted_cluster_conditions::{
     AVAILABLE, CLUSTER_VERSION_RELEASE_ACCEPTED, DEGRADED, ETCD_AVAILABLE, INFRASTRUCTURE_READY,
     KUBE_API_SERVER_AVAILABLE, RECONCILIATION_ACTIVE, RECONCILIATION_SUCCEEDED,
 };
-use hcp_core::conditions::names::node_pool_conditions::{
+use hcp_core::internal::is_failing;
+use hcp_core::internal::node_pool_conditions::{
     ALL_MACHINES_READY, ALL_NODES_HEALTHY, SUPPORTED_VERSION_SKEW,
 };
-use hcp_core::conditions::{Condition, ConditionStatus, find};
-use hcp_core::facts::{Deviation, DeviationKind, MachineSummary, PoolVersions, is_failing};
+use hcp_core::internal::waits_for_nodes;
 use hcp_core::jiff::Timestamp;
 use hcp_core::kube::{Resource, ResourceExt as _};
 use hcp_core::pause::upstream::is_paused;
-use hcp_core::pause::{HELD_NODES_ANNOTATION, MARKER_ANNOTATION, Marker};
+use hcp_core::pause::{MARKER_ANNOTATION, Marker};
 use hcp_core::platform::PlatformType;
 use hcp_core::upgrade::UpgradeRecord;
 use hcp_core::upgrade::rollout::{
-    Phase, RolloutPolicy, RolloutState, Stuck, cluster_rollout, pool_rollout, waits_for_nodes,
+    Phase, RolloutPolicy, RolloutState, Stuck, cluster_rollout, pool_rollout,
 };
 use hcp_core::{Rule as _, Severity};
 use hcp_nodepool::kube::STALLED;
 use hcp_nodepool::rollout::{Strategy, Update};
 
 use super::conditions;
+use super::downtime::Downtime;
 use super::notice::StatusNotice;
 use super::problem::{Fact, Problem, ProblemKind, Scope};
 use super::seen::{NotChecked, Part, Seen};
 use super::work::{
     Activity, Work, deleted_at, edited_at, has_other_size, has_served, installed, ready_nodes,
 };
-use super::workloads::Downtime;
 use crate::NextAction;
 use crate::incidents::words::{control_plane_of, is_named_in_spec, missing_object, quote};
 use crate::incidents::{ObjectName, Reason};

@@ -13,6 +13,7 @@ use hcp_nodepool::diagnosis::Diagnosis;
 use serde_json::Value;
 
 use super::command::BackupSettings;
+use super::downtime::Downtime;
 use super::operands::Operands;
 use super::places::Places;
 use super::problem::Problem;
@@ -21,7 +22,7 @@ use super::retries::Retry;
 use super::row::{EtcdWatch, Freshness};
 use super::shortage::Shortage;
 use super::unfinished_run::UnfinishedRun;
-use super::workloads::{Downtime, RolloutLoop};
+use super::workloads::RolloutLoop;
 use super::{ActionStatus, EtcdUsage, NotChecked, Seen, UserView};
 use crate::incidents::address::Answer;
 use crate::incidents::certificates::Certificate;

@@ -1,9 +1,9 @@
 //! Reads the status of members and pools from reports and objects.
 
 use hcp_core::api::NodePool;
-use hcp_core::conditions::names::node_pool_conditions::ALL_NODES_HEALTHY;
 use hcp_core::conditions::{ConditionStatus, find};
-use hcp_core::facts::MachineSummary;
+use hcp_core::internal::MachineSummary;
+use hcp_core::internal::node_pool_conditions::ALL_NODES_HEALTHY;
 use hcp_core::upgrade::rollout::RolloutState;
 use hcp_etcd::Report;
 use hcp_nodepool::kube::STALLED;

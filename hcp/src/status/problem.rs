@@ -6,8 +6,8 @@ use std::fmt;
 
 use hcp_core::Rule as _;
 use hcp_core::conditions::Condition;
-use hcp_core::conditions::names::hosted_cluster_conditions::RECONCILIATION_SUCCEEDED;
-use hcp_core::facts::MachineSummary;
+use hcp_core::internal::MachineSummary;
+use hcp_core::internal::hosted_cluster_conditions::RECONCILIATION_SUCCEEDED;
 use hcp_core::jiff::Timestamp;
 use hcp_nodepool::diagnosis::{Cause, Diagnosis, State};
 

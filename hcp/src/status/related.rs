@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use hcp_core::conditions::Condition;
-use hcp_core::facts::is_failing;
+use hcp_core::internal::is_failing;
 use hcp_core::jiff::{SignedDuration, Timestamp};
 use serde::Deserialize as _;
 use serde_json::Value;

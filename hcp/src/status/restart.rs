@@ -1,7 +1,8 @@
 //! Shows a restart of the control plane as progress.
 
+use hcp_core::internal::lacks_replicas;
 use hcp_core::jiff::Timestamp;
-use hcp_core::upgrade::rollout::{RolloutState, lacks_replicas};
+use hcp_core::upgrade::rollout::RolloutState;
 
 use super::causes::unavailable_deployments;
 use super::problem::Scope;

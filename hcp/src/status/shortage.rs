@@ -2,9 +2,9 @@
 
 use std::fmt;
 
-use hcp_core::conditions::names::hosted_cluster_conditions::DEGRADED;
 use hcp_core::conditions::{Condition, find};
-use hcp_core::facts::Replicas;
+use hcp_core::internal::Replicas;
+use hcp_core::internal::hosted_cluster_conditions::DEGRADED;
 use hcp_core::jiff::{SignedDuration, Timestamp};
 
 use super::causes::{components, unavailable_deployments};

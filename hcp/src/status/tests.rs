@@ -279,7 +279,7 @@ fn a_pool_that_was_just_scaled_and_the_operator_of_a_deleted_cluster_raise_no_al
     for (deleted, is_shown) in [(5, false), (61, true)] {
         let mut seen =
             observed(|prod| prod["metadata"]["deletionTimestamp"] = json!(minutes_ago(deleted)));
-        seen.reports.operator_downtime = Some(workloads::Downtime::default());
+        seen.reports.operator_downtime = Some(downtime::Downtime::default());
         assert_eq!(problems(&seen).concat().contains("operator-down"), is_shown);
     }
 }

@@ -4,18 +4,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hcp_core::api::{HostedCluster, NodePool, UpdateHistory};
-use hcp_core::conditions::names::hosted_cluster_conditions::{
+use hcp_core::conditions::{Condition, ConditionStatus, find};
+use hcp_core::facts::{Deviation, DeviationKind};
+use hcp_core::internal::MachineSummary;
+use hcp_core::internal::hosted_cluster_conditions::{
     AVAILABLE, CLUSTER_VERSION_PROGRESSING, CLUSTER_VERSION_RELEASE_ACCEPTED, PROGRESSING,
 };
-use hcp_core::conditions::names::node_pool_conditions::{ALL_MACHINES_READY, ALL_NODES_HEALTHY};
-use hcp_core::conditions::{Condition, ConditionStatus, find};
-use hcp_core::facts::{Deviation, DeviationKind, MachineSummary};
+use hcp_core::internal::lacks_replicas;
+use hcp_core::internal::left_zero_at;
+use hcp_core::internal::node_pool_conditions::{ALL_MACHINES_READY, ALL_NODES_HEALTHY};
+use hcp_core::internal::waits_for_control_plane;
 use hcp_core::jiff::Timestamp;
 use hcp_core::kube::{Resource, ResourceExt as _};
 use hcp_core::platform::PlatformType;
-use hcp_core::upgrade::rollout::{
-    RolloutPolicy, RolloutState, lacks_replicas, left_zero_at, waits_for_control_plane,
-};
+use hcp_core::upgrade::rollout::{RolloutPolicy, RolloutState};
 use hcp_nodepool::rollout::{Strategy, Update};
 
 use crate::incidents::words::span;

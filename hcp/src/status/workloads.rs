@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use hcp_core::OPERATOR_NAMESPACE;
-use hcp_core::facts::Replicas;
+use hcp_core::internal::Replicas;
 use hcp_core::jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use super::downtime::Downtime;
 use super::problem::{Fact, Problem, ProblemKind, Scope};
 use super::shortage::Shortage;
 use crate::NextAction;
@@ -35,14 +36,6 @@ pub(crate) struct Operators {
     loops: Vec<RolloutLoop>,
     /// The workloads that lack pods, by their namespace.
     shortages: BTreeMap<String, Vec<Shortage>>,
-}
-
-/// The time without a ready pod.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Downtime {
-    /// `None` if no condition records the beginning.
-    pub(crate) since: Option<Timestamp>,
-    pub(crate) is_scaled_to_zero: bool,
 }
 
 /// A Deployment with far more rollouts than upgrades explain. Its pods are ready all the time.

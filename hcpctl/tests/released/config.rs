@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use hcp::core::jiff::civil::time;
 use hcp::etcd::backup::Schedule;
+use hcp::etcd::backup::StoreConfig;
 use hcp::etcd::kube::Access;
-use hcp::runtime::{Config, StoreConfig};
+use hcp::runtime::Config;
 
 #[test]
 fn every_released_key_keeps_its_meaning() {

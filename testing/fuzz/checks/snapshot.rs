@@ -3,7 +3,8 @@
 use std::path::Path;
 use std::{fs, process};
 
-use hcp_etcd::snapshot::{compare, latest_revision, read, verify};
+use hcp_etcd::snapshot::{compare, read, verify};
+use hcp_etcd::internal::latest_revision;
 use sha2::{Digest, Sha256};
 
 const SOUND: &[u8] = include_bytes!("../../../hcp-etcd/tests/data/tree.db");

@@ -8,9 +8,8 @@ use crate::conditions::names::hosted_cluster_conditions::{
     VALID_RELEASE_IMAGE,
 };
 use crate::conditions::{Condition, find};
-use crate::upgrade::rollout::{
-    Phase, RolloutState, Stuck, cluster_rollout, is_same, waits_for_nodes,
-};
+use crate::upgrade::rollout::nodes::waits_for_nodes;
+use crate::upgrade::rollout::{Phase, RolloutState, Stuck, cluster_rollout, is_same};
 use crate::upgrade::{Release, Source, UpgradeRule};
 use crate::{Finding, JsonPath, Rule as _, Severity};
 

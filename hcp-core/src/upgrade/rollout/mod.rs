@@ -4,9 +4,9 @@
 //! rolled out yet.
 
 mod cluster;
-mod nodes;
-mod pool;
-mod restart;
+pub(crate) mod nodes;
+pub(crate) mod pool;
+pub(crate) mod restart;
 mod state;
 
 use std::time::Duration;
@@ -22,10 +22,8 @@ use crate::version::ReleaseVersion;
 
 pub(super) use cluster::loaded_architecture;
 pub(super) use nodes::{has_no_nodes, has_own_nodes, node_versions};
-pub use nodes::{waits_for_control_plane, waits_for_nodes};
-pub use pool::left_zero_at;
 pub(super) use pool::was_healthy;
-pub use restart::{Restart, lacks_replicas};
+pub use restart::Restart;
 pub use state::{Check, Evidence, Outcome, Phase, Rollout, RolloutState, Stuck};
 
 /// The time that each phase of a rollout may take before the rollout counts as stuck.

@@ -20,7 +20,6 @@ const KUBERNETES_AHEAD: u16 = 13;
 ///
 /// `pools` are all node pools of the cluster.
 #[must_use]
-#[doc(hidden)]
 pub fn waits_for_nodes<'a>(
     state: &RolloutState,
     cluster: &HostedCluster,

@@ -14,7 +14,7 @@ use crate::conditions::names::node_pool_conditions::{
 };
 use crate::conditions::names::reasons::{AS_EXPECTED, INPLACE_UPGRADE_FAILED, NOT_FOUND};
 use crate::conditions::{Condition, ConditionStatus, Round, find};
-use crate::facts::MachineSummary;
+use crate::facts::machines::MachineSummary;
 use crate::platform::PlatformType;
 use crate::version::ReleaseVersion;
 
@@ -255,7 +255,6 @@ impl<'a> Facts<'a> {
 /// Returns the time at which a pool without nodes began to wait for machines. The conditions about
 /// machines and nodes are `False` in an empty pool too, so they are older than the first machine.
 #[must_use]
-#[doc(hidden)]
 pub fn left_zero_at(pool: &NodePool) -> Option<Timestamp> {
     let has_nodes = pool.status.as_ref().and_then(|status| status.replicas) > Some(0);
     let ready = find(pool.conditions(), "Ready")?;

@@ -41,7 +41,6 @@ impl Restart {
 
 /// Returns `true` for the condition that a `HostedCluster` has while a pod of its control plane is missing or is being replaced.
 #[must_use]
-#[doc(hidden)]
 pub fn lacks_replicas(condition: &Condition) -> bool {
     condition.kind == DEGRADED
         && condition.status == ConditionStatus::True

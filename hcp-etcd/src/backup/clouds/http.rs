@@ -6,6 +6,7 @@ use std::time::Duration;
 use std::{fmt, io, iter};
 
 use async_trait::async_trait;
+use hcp_core::ServerVerifier;
 use hyper::header::{HeaderValue, USER_AGENT};
 use hyper::{Method, StatusCode, Uri};
 use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
@@ -30,7 +31,6 @@ use super::progress::{Receiving, Sending, silence, silent};
 use super::proxy::Route;
 use super::retries::Outage;
 use crate::backup::BackupError;
-use crate::grpc::ServerVerifier;
 
 /// The time without progress after which a request fails.
 const LONGEST_SILENCE: Duration = Duration::from_secs(120);

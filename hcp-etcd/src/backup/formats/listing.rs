@@ -24,7 +24,6 @@ pub struct Listing {
     pub orphan_snapshots: Vec<OrphanSnapshot>,
     /// The number of older manifests that a [recent listing](crate::backup::BackupStore::recent_listing) has
     /// not read.
-    #[doc(hidden)]
     pub unread: usize,
     pub(in crate::backup) acceptance: Option<Acceptance>,
     pub(in crate::backup) chosen: ChosenClusters,
@@ -83,8 +82,7 @@ impl Flaw {
 impl Flawed {
     /// Returns `true` unless this entry is known to have older data than the backup, or is that backup.
     #[must_use]
-    #[doc(hidden)]
-    pub fn may_be_newer_than(&self, backup: &Backup) -> bool {
+    pub(crate) fn may_be_newer_than(&self, backup: &Backup) -> bool {
         // The name of a manifest is the time at which it was due, or imported.
         let theirs = backup.manifest_path();
         match self.time {

@@ -177,7 +177,6 @@ impl Backup {
     /// Returns a copy whose [`unsaved_keys`](Self::unsaved_keys) omit the keys in the cluster's
     /// newest attachment, which is never pruned. A recorder's own backups have no attachment.
     #[must_use]
-    #[doc(hidden)]
     pub fn with_keys_in(&self, backups: &[Self]) -> Self {
         let own = backups.iter().filter(|other| {
             other.openshift_id == self.openshift_id
@@ -194,7 +193,6 @@ impl Backup {
 
     /// Returns `true` if both have the same attachment. A fold inherits that of an earlier backup.
     #[must_use]
-    #[doc(hidden)]
     pub fn has_attachment_of(&self, other: &Self) -> bool {
         self.has_attachment() && self.attachment == other.attachment
     }

@@ -31,7 +31,7 @@ impl OrphanSnapshot {
 
     /// Returns `true` if the time in the snapshot's name is later than the backup's data.
     #[must_use]
-    pub fn may_be_newer_than(&self, backup: &Backup) -> bool {
+    pub(crate) fn may_be_newer_than(&self, backup: &Backup) -> bool {
         self.time > backup.time
     }
 }

@@ -9,8 +9,9 @@ use super::choice::DataChoice;
 use super::manifest::Backup;
 use super::refusal::RestoreRefusal;
 use super::settings::members_checksum;
+use crate::snapshot::Sha256Digest;
+use crate::snapshot::restore::raised_revision;
 use crate::snapshot::restore::{BUMP, first_revision, time_of_revision, token_of};
-use crate::snapshot::{Sha256Digest, raised_revision};
 use crate::time::after;
 use crate::topology::{EtcdUrl, MemberName};
 
@@ -65,7 +66,6 @@ pub struct DataPlace {
 
 /// The inputs of a [`LocalFold`](crate::backup::LocalFold). They have no secrets, and stay valid while the recording goes on.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[doc(hidden)]
 pub struct FoldRecipe {
     pub(in crate::backup) chain: String,
     pub(in crate::backup) revision: u64,

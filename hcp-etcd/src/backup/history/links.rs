@@ -15,7 +15,6 @@ use crate::topology::ClusterId;
 impl Backup {
     /// Returns `true` if etcd has lost data since an older backup, or has gone back to older data.
     #[must_use]
-    #[doc(hidden)]
     pub fn lacks_data_of(&self, older: &Self) -> bool {
         older.revision > self.revision
             || self.is_reborn_since(older)
@@ -27,7 +26,7 @@ impl Backup {
     /// Returns `true` if this backup has an open loss, and has passed the revision of the lost data, and a
     /// member at this position may continue the backup. That member's revision then proves no newer data.
     #[must_use]
-    pub fn loss_explains(&self, cluster_id: ClusterId, revision: u64) -> bool {
+    pub(crate) fn loss_explains(&self, cluster_id: ClusterId, revision: u64) -> bool {
         self.cluster_id == cluster_id
             && self
                 .open_loss()

@@ -2,10 +2,11 @@
 
 use super::target::Target;
 use super::{BackupStore, LocalFold};
+use crate::backup::formats::run::FoldRecipe;
 use crate::backup::history::catalog::BackupCatalog;
 use crate::backup::history::restore_point::{RestorePoint, RestoreTarget};
 use crate::backup::history::scope::BackupScope;
-use crate::backup::{Backup, BackupError, Branches, DataChoice, DataWarning, FoldRecipe, Moment};
+use crate::backup::{Backup, BackupError, Branches, DataChoice, DataWarning, Moment};
 
 /// A backup or a fold, and the store that reads it.
 #[non_exhaustive]

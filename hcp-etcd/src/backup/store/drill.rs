@@ -70,7 +70,7 @@ impl BackupStore {
     /// temporary etcd has the original cluster's storage quota, if the backup records the quota.
     ///
     /// The temporary etcd listens on a socket in a private directory, so nobody else can connect.
-    /// The etcd stops when the future is dropped or your program ends: see [`Scratch`](crate::backup::Scratch).
+    /// The etcd stops when the future is dropped or your program ends: see [`Scratch`](crate::backup::store::scratch::Scratch).
     ///
     /// # Errors
     /// [`BackupError::Drill`] if etcd does not start with the backup, has other contents, or

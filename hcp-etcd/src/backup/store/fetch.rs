@@ -13,7 +13,8 @@ use tokio::io::{AsyncWrite, AsyncWriteExt as _, sink};
 use tokio::task::spawn_blocking;
 
 use crate::backup::formats::error::unusable_file;
-use crate::backup::{Backup, BackupError, Scratch};
+use crate::backup::store::scratch::Scratch;
+use crate::backup::{Backup, BackupError};
 use crate::grpc::Secret;
 use crate::snapshot::etcdutl::ON_PATH;
 use crate::snapshot::restore::restore_verified;
@@ -32,7 +33,6 @@ impl BackupStore {
     ///
     /// # Errors
     /// [`BackupError`] if the backup is gone or damaged.
-    #[doc(hidden)]
     pub async fn verify(&self, backup: &Backup) -> Result<(), BackupError> {
         if let Some(attachment) = backup.attachment_file() {
             self.download(&attachment, &mut sink()).await?;

@@ -110,7 +110,6 @@ impl BackupStore {
     ///
     /// # Errors
     /// The same as for [`listing`](Self::listing).
-    #[doc(hidden)]
     pub async fn recent_listing(
         &self,
         cluster: &str,
@@ -146,7 +145,6 @@ impl BackupStore {
     /// # Errors
     /// [`BackupError::Manifest`] if a manifest is damaged, or belongs to another cluster. That
     /// manifest may belong to the newest backup.
-    #[doc(hidden)]
     pub async fn list(&self, cluster: &str) -> Result<Vec<Backup>, BackupError> {
         let mut found = self.find(cluster).await?;
         self.signatures.notice(&found.files);

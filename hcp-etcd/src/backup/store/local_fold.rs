@@ -11,8 +11,9 @@ use super::BackupStore;
 use super::fold::OldValues;
 use super::target::Target;
 use crate::backup::formats::error::not_recorded;
+use crate::backup::formats::run::FoldRecipe;
 use crate::backup::history::catalog::BackupCatalog;
-use crate::backup::{Backup, BackupError, FoldRecipe, Moment};
+use crate::backup::{Backup, BackupError, Moment};
 
 /// A fold in a file without a name, which lasts as long as a clone of its `store`.
 #[non_exhaustive]
@@ -23,7 +24,6 @@ pub struct LocalFold {
     /// The manifest. Its id depends only on the recorded history and the revision.
     pub backup: Backup,
     /// The input of [`BackupStore::fold_again`].
-    #[doc(hidden)]
     pub recipe: FoldRecipe,
 }
 
@@ -64,7 +64,6 @@ impl BackupStore {
     /// # Errors
     /// [`BackupError::NotRecorded`] if its segments have expired, and the errors of
     /// [`fold`](Self::fold).
-    #[doc(hidden)]
     pub async fn fold_again(
         &self,
         cluster: &str,

@@ -13,7 +13,8 @@ use crate::backup::store::source::{compared, openshift_id, source};
 use crate::backup::{Attachment, Backup, BackupError};
 use crate::clock::{Clock, SystemClock};
 use crate::grpc::Client;
-use crate::snapshot::{SnapshotWriter, VerifiedSnapshot};
+use crate::snapshot::VerifiedSnapshot;
+use crate::snapshot::writer::SnapshotWriter;
 use crate::topology::{ClusterId, MemberName};
 
 use super::BackupStore;

@@ -21,11 +21,13 @@ pub use self::host_result::HostRestored;
 pub(crate) use self::joining::RestoredData;
 pub(crate) use self::review::{Findings, Review};
 use crate::backup::formats::refusal::RestoreRefusal;
+use crate::backup::formats::run::FoldRecipe;
 pub(crate) use crate::backup::formats::run::Run;
 use crate::backup::formats::settings::members_checksum;
 use crate::backup::history::restore_point::RestoreTarget;
 use crate::backup::history::scope::BackupScope;
-use crate::backup::{Backup, BackupError, BackupStore, Chosen, DataChoice, FoldRecipe, Scratch};
+use crate::backup::store::scratch::Scratch;
+use crate::backup::{Backup, BackupError, BackupStore, Chosen, DataChoice};
 use crate::snapshot::VerifiedSnapshot;
 use crate::topology::{EtcdUrl, MemberName};
 

@@ -61,7 +61,6 @@ impl Schedule {
 
     /// Returns `true` if a due backup has been missing for two hours, or the next one is due as well.
     #[must_use]
-    #[doc(hidden)]
     pub fn is_overdue(&self, newest: Option<Timestamp>, now: Timestamp) -> bool {
         let before = self.last(self.last(now) - SignedDuration::from_secs(1));
         newest < Some(before.max(self.last(now - SignedDuration::from_hours(2))))

@@ -20,7 +20,6 @@ const SHORTEST_LEASE: i64 = 30;
 /// The result of [`send_tail`]: two revisions at which both clusters have the same keys and values.
 #[non_exhaustive]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct Tail {
     /// The revision of the original.
     pub original: u64,
@@ -40,7 +39,6 @@ pub struct Tail {
 /// # Errors
 /// [`BackupError::OtherHistory`] if a cluster does not descend from `base`, and
 /// [`BackupError::Untrusted`] if the members of the original differ.
-#[doc(hidden)]
 pub async fn send_tail(
     base: &Backup,
     original: &Client,

@@ -15,6 +15,7 @@ use crate::backup::formats::copies::ChosenClusters;
 use crate::backup::formats::last_proof::LastProof;
 use crate::backup::formats::loss::Acceptance;
 use crate::backup::formats::manifest::Source;
+use crate::backup::formats::run::FoldRecipe;
 use crate::backup::formats::run::SharedRun;
 use crate::backup::formats::settings::{Settings, members_checksum};
 use crate::backup::formats::trail::Mark;
@@ -25,7 +26,7 @@ use crate::backup::history::placement::place_first;
 use crate::backup::history::restore_point::{RestorePoint, RestoreTarget};
 use crate::backup::history::retention::tests::backup;
 use crate::backup::history::survey::Reference;
-use crate::backup::{Backup, BackupError, FoldRecipe, Imported, ImportedKind, Retention};
+use crate::backup::{Backup, BackupError, Imported, ImportedKind, Retention};
 
 #[derive(Default)]
 pub(super) struct Store {

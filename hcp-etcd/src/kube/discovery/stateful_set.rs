@@ -6,11 +6,12 @@ use hcp_core::ShellCommand;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use kube::{Api, Client as KubeClient, ResourceExt};
 
+use crate::Secret;
 use crate::kube::environment::Sources;
 use crate::kube::layout::Layout;
 use crate::kube::pod::Names;
 use crate::kube::{Access, Certificates, RepairObstacle};
-use crate::{ManualPage, Secret};
+use crate::manual::ManualPage;
 
 use super::{HostedEtcd, KubeError, answer};
 

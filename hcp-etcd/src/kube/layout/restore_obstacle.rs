@@ -4,10 +4,10 @@ use hcp_core::ShellCommand;
 use kube::ResourceExt as _;
 
 use super::Layout;
-use crate::ManualPage;
 use crate::kube::RepairObstacle;
 use crate::kube::environment::Source;
 use crate::kube::obstacle::RECREATE;
+use crate::manual::ManualPage;
 
 /// With this strategy, a change of the template restarts no member.
 const ON_DELETE: &str = r#"{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null}}}"#;

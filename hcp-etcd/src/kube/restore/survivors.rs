@@ -6,10 +6,11 @@ use kube::ResourceExt as _;
 
 use super::SetRestoreError;
 use super::view::SetView;
+use crate::backup::store::scratch::Scratch;
 use crate::backup::tasks::restore::{RestoredData, Review, Source};
 use crate::backup::{
     BackupError, BackupStore, DataChoice, DataWarning, Moment, RestoreRefusal, RestoreRequest,
-    Scratch, Survivor,
+    Survivor,
 };
 use crate::kube::pod::is_ready;
 use crate::kube::{HostedEtcd, KubeError};

@@ -9,7 +9,8 @@ use tokio::io::AsyncSeekExt as _;
 
 use super::script::{FUNCTIONS, FileTransfer};
 use super::sender::{Encoding, Receiver, Sent, send};
-use crate::backup::{Backup, BackupError, BackupStore, Scratch};
+use crate::backup::store::scratch::Scratch;
+use crate::backup::{Backup, BackupError, BackupStore};
 use crate::kube::shell::PodShell;
 use crate::snapshot::new_cluster::{NewCluster, OpenSnapshot, is_tested, is_tested_version};
 use crate::snapshot::{RestoreError, SnapshotContents, inspect_file};

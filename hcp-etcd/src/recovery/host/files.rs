@@ -7,10 +7,10 @@ use std::path::PathBuf;
 use std::time::UNIX_EPOCH;
 
 use super::error::{ReplacementError, unusable};
+use crate::snapshot::compare::latest_revision;
 use crate::snapshot::data_dir::{
     DATABASE, MEMBER, free_old_name, is_locked, lacks_log, log_files, nearby_data, set_log_aside,
 };
-use crate::snapshot::latest_revision;
 use crate::snapshot::wal::{name_in, writer};
 use crate::topology::{MemberId, MemberName};
 

@@ -14,8 +14,9 @@ use crate::address::answers;
 use crate::clock::{Clock as _, SystemClock};
 use crate::health::{DataState, ProcessObservation, ProcessState};
 use crate::recovery::{ControlAction, ControlError, MemberControl, Replaceable};
+use crate::snapshot::compare::latest_revision;
 use crate::snapshot::data_dir::is_locked;
-use crate::snapshot::{Comparison, compare, latest_revision};
+use crate::snapshot::{Comparison, compare};
 use crate::topology::{EtcdUrl, MemberId, MemberName};
 
 /// The id of data that the new member has not written yet.

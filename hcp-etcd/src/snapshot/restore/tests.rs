@@ -6,10 +6,11 @@ use std::process::{Command, Stdio};
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use super::super::{Comparison, compare, latest_revision};
+use super::super::{Comparison, compare};
 use super::checks::left_out;
 use super::*;
 use crate::snapshot::SnapshotMember;
+use crate::snapshot::compare::latest_revision;
 
 /// The variable that tells the killed process where to restore.
 const DIRECTORY: &str = "HCP_RESTORE_DIRECTORY";

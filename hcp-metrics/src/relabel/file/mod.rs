@@ -88,7 +88,7 @@ impl Rule {
     ///
     /// Returns an error if that part is not a list of rules.
     #[cfg(feature = "yaml")]
-    pub fn list_from_document(
+    pub(crate) fn list_from_document(
         list: &hcp_core::input::Document,
         spelling: Option<Spelling>,
     ) -> Result<Vec<Self>, RuleFileError> {

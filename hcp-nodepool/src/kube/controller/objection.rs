@@ -3,11 +3,11 @@
 use hcp_core::Severity;
 use hcp_core::api::NodePool;
 use hcp_core::api::annotations::SKIP_RELEASE_IMAGE_VALIDATION;
-use hcp_core::conditions::names::node_pool_conditions::{
+use hcp_core::conditions::{Condition, ConditionStatus, find};
+use hcp_core::internal::node_pool_conditions::{
     REACHED_IGNITION_ENDPOINT, UPDATING_CONFIG, UPDATING_PLATFORM_MACHINE_TEMPLATE,
     UPDATING_VERSION,
 };
-use hcp_core::conditions::{Condition, ConditionStatus, find};
 use hcp_core::upgrade::rollout::{
     Check, Evidence, Outcome, RolloutPolicy, RolloutState, pool_rollout,
 };

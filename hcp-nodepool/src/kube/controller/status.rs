@@ -2,8 +2,8 @@
 
 use std::iter;
 
-use hcp_core::conditions::names::node_pool_conditions::ROLLOUT_PROGRESSING;
 use hcp_core::conditions::{Condition, ConditionStatus, find};
+use hcp_core::internal::node_pool_conditions::ROLLOUT_PROGRESSING;
 use hcp_core::{Finding, JsonPath, Rule as _, Severity};
 use jiff::Timestamp;
 

@@ -1,6 +1,6 @@
 //! Applies one effect.
 
-use hcp_core::pause::HELD_NODES_ANNOTATION;
+use hcp_core::internal::HELD_NODES_ANNOTATION;
 use kube::ResourceExt as _;
 use serde_json::{Value, json};
 

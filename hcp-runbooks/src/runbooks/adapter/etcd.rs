@@ -63,7 +63,7 @@ pub(super) async fn back_up(connection: Connection<'_>) -> Result<Outcome, Fault
 pub(super) async fn send_tail(connection: Connection<'_>, base: &Backup) -> Result<Outcome, Fault> {
     let source =
         connection.other().etcd().await.map_err(|fault| fault.on(connection.side.other()))?;
-    let tail = hcp_etcd::backup::send_tail(base, &source, &connection.etcd().await?).await?;
+    let tail = hcp_etcd::internal::send_tail(base, &source, &connection.etcd().await?).await?;
     tracing::info!(
         keys = tail.keys,
         "etcd on the destination cluster has received the writes that were made since the backup"

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use hcp_core::conditions::names::hosted_cluster_conditions::{
+use hcp_core::internal::hosted_cluster_conditions::{
     SUPPORTED_HOSTED_CLUSTER, VALID_CONFIGURATION, VALID_RELEASE_IMAGE,
 };
 use kube::ResourceExt as _;

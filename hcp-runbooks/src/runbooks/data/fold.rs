@@ -1,6 +1,6 @@
 //! [`DataOrigin`]: the way from the caller's request to the backup of a run.
 
-use hcp_etcd::backup::FoldRecipe;
+use hcp_etcd::internal::FoldRecipe;
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Debug, Default)]

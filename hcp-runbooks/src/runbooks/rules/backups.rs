@@ -6,7 +6,7 @@ use hcp_core::jiff::Timestamp;
 use hcp_etcd::ClusterId;
 use hcp_etcd::backup::{Backup, BackupError, DataWarning, Flaw, Moment, RestoreRefusal};
 use hcp_etcd::internal::data_path::{BackupHistory, BackupScope, Latest};
-use hcp_etcd::snapshot::raised_revision;
+use hcp_etcd::internal::raised_revision;
 
 use super::notice::Notice;
 use crate::runbooks::data::decision::{Decision, EngineRequest, SideReader, if_answered, refuse};

@@ -1,6 +1,6 @@
 //! The Machines that a restore keeps paused until their Nodes are ready.
 
-use hcp_core::pause::RESTORE_HOLD;
+use hcp_core::internal::RESTORE_HOLD;
 
 use crate::runbooks::data::decision::{Decision, SideReader};
 use crate::runbooks::data::effect::{Effect, every_one};

@@ -1,8 +1,8 @@
 //! Pods that do not exist, because a quota or an admission rule refuses them.
 
 use hcp_core::api::HostedCluster;
-use hcp_core::conditions::names::hosted_cluster_conditions::{DEGRADED, ETCD_AVAILABLE};
 use hcp_core::conditions::{ConditionStatus, find};
+use hcp_core::internal::hosted_cluster_conditions::{DEGRADED, ETCD_AVAILABLE};
 use hcp_core::jiff::Timestamp;
 
 use super::START_GRACE;

@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use hcp_core::OPERATOR_NAMESPACE;
 use hcp_core::api::NodePool;
+use hcp_core::internal::unchecked_control_plane_namespace;
 use hcp_core::jiff::Timestamp;
-use hcp_core::{OPERATOR_NAMESPACE, unchecked_control_plane_namespace};
 use hcp_nodepool::diagnosis::{self, Diagnosis, Unchecked};
 use kube::ResourceExt as _;
 
@@ -16,13 +17,14 @@ use crate::incidents::evidence::Warnings;
 use crate::incidents::placement::Nodes;
 use crate::incidents::words::{condition, some_of, text, time};
 use crate::status::cluster::Cluster;
+use crate::status::downtime::Downtime;
 use crate::status::fleet::{NotablePods, Surroundings};
 use crate::status::observation::Details;
 use crate::status::places::Places;
 use crate::status::problem::{Problem, Scope};
 use crate::status::related::{PARTS, RelatedObjects};
 use crate::status::retries::Retry;
-use crate::status::workloads::{Downtime, Operators, Workload};
+use crate::status::workloads::{Operators, Workload};
 use crate::status::{ClusterObservation, ClusterStatus, FleetObservation, Part, Seen, objects};
 
 pub(super) fn observe(contents: &Contents, now: Timestamp) -> FleetObservation {

@@ -4,8 +4,8 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use futures_util::future::select_ok;
+use hcp_core::ServerVerifier;
 use hcp_core::api::HostedCluster;
-use hcp_etcd::ServerVerifier;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::{Api, Client};
 use rustls::CertificateError;

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use futures_util::{FutureExt as _, StreamExt as _, stream};
 use hcp_core::api::HostedCluster;
-use hcp_core::conditions::names::hosted_cluster_conditions::AVAILABLE;
 use hcp_core::conditions::{ConditionStatus, find};
+use hcp_core::internal::hosted_cluster_conditions::AVAILABLE;
 use hcp_core::kube_error::is_forbidden;
 use hcp_etcd::kube::Access;
 use hcp_etcd::{Clock as _, SystemClock};

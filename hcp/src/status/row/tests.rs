@@ -5,11 +5,12 @@ use hcp_core::upgrade::Fleet;
 use serde_json::json;
 
 use super::*;
+use crate::runtime::FleetStatus;
 use crate::runtime::http::page;
-use crate::runtime::{FleetStatus, StoreConfig};
 use crate::status::command::KnownStore;
 use crate::status::etcd::etcd_advice;
 use crate::status::objects::{is_ignored, missing_nodes, slow_deletion};
+use hcp_etcd::backup::StoreConfig;
 
 const SAMPLE: &str = include_str!("../../../../examples/data/preflight.yaml");
 

@@ -107,7 +107,7 @@ fn a_dead_node_is_one_problem_of_the_fleet_and_a_killed_operator_has_its_pod() {
         pods: Seen::Read(pods),
         ..<_>::default()
     };
-    around.operators.hypershift = Some(workloads::Downtime::default());
+    around.operators.hypershift = Some(downtime::Downtime::default());
     let clusters = ["a", "b", "c"]
         .map(|name| Arc::new(cluster(|prod| prod["metadata"]["name"] = name.into())));
     let fleet =

@@ -152,7 +152,7 @@ fn one_cause_gives_one_alert_with_two_replicas() {
 #[test]
 fn each_alert_links_to_its_section_of_the_manual() {
     let manual = include_str!("../../../../docs/ALERTS.md");
-    let page = hcp::etcd::ManualPage("ALERTS").to_string();
+    let page = hcp::etcd::internal::ManualPage("ALERTS").to_string();
     let address = page.trim_end_matches(" of the hcp source repository");
     let rules: Value = serde_saphyr::from_str(RULES).unwrap();
     for rule in rules["spec"]["groups"][0]["rules"].as_array().unwrap() {

@@ -153,7 +153,7 @@ async fn the_role_for_whole_backups_is_enough() {
         include_str!("../../../../hcp-runbooks/tests/data/released/bundle/test-identity.txt")
             .parse()
             .unwrap();
-    let store = hcp::runtime::StoreConfig::new(directory.path().to_str().unwrap())
+    let store = hcp::etcd::backup::StoreConfig::new(directory.path().to_str().unwrap())
         .open()
         .unwrap()
         .with_recipients(identity.recipients());

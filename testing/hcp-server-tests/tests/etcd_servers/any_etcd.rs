@@ -5,10 +5,10 @@
 use std::time::Duration;
 
 use hcp_etcd::backup::BackupStore;
+use hcp_etcd::diagnosis::MemberState;
 use hcp_etcd::health::ProbeErrorKind;
 use hcp_etcd::{
-    Client, ClientOptions, ClusterState, Diagnosis, DiscoveryError, MemberState, Topology,
-    TopologyMember,
+    Client, ClientOptions, ClusterState, Diagnosis, DiscoveryError, Topology, TopologyMember,
 };
 use hcp_testkit::{EtcdCluster, eventually};
 use tokio::net::TcpSocket;

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use hcp_etcd::{Client, ClusterState, MemberState, Monitor, MonitorConfig, Report};
+use hcp_etcd::diagnosis::MemberState;
+use hcp_etcd::{Client, ClusterState, Monitor, MonitorConfig, Report};
 use hcp_testkit::EtcdCluster;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;

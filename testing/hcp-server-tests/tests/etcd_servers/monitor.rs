@@ -3,8 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use hcp_etcd::diagnosis::MemberState;
 use hcp_etcd::recovery::{Action, Executor, LogbookFile, RecoveryPolicy, hands_off};
-use hcp_etcd::{Client, ClusterState, EtcdMetrics, MemberState, Monitor, MonitorConfig, Report};
+use hcp_etcd::{Client, ClusterState, EtcdMetrics, Monitor, MonitorConfig, Report};
 use hcp_testkit::EtcdCluster;
 use hcp_testkit::process::LocalMembers;
 use prometheus_client::encoding::text::encode;

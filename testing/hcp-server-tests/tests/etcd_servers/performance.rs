@@ -4,7 +4,8 @@
 use std::process::Command;
 use std::time::Duration;
 
-use hcp_etcd::diagnosis::{Performance, PerformanceWindow};
+use hcp_etcd::diagnosis::Performance;
+use hcp_etcd::internal::PerformanceWindow;
 use hcp_etcd::recovery::Depth;
 use hcp_etcd::{Client, ClusterState};
 use hcp_testkit::{EtcdCluster, eventually};

@@ -13,7 +13,8 @@ use std::process::{Child, Command, Stdio};
 use std::thread::sleep;
 use std::time::Duration;
 
-use hcp_etcd::snapshot::{SnapshotError, SnapshotWriter, VerifiedSnapshot, inspect, verify};
+use hcp_etcd::internal::SnapshotWriter;
+use hcp_etcd::snapshot::{SnapshotError, VerifiedSnapshot, inspect, verify};
 use tempfile::TempDir;
 
 /// Returns the path of a program. Panics with its name if it is missing.

@@ -3,10 +3,11 @@
 use std::error::Error;
 use std::time::Duration;
 
+use hcp_etcd::diagnosis::MemberState;
 use hcp_etcd::recovery::{
     Action, Depth, Executor, Outcome, Progress, Reason, RecoveryPolicy, Step,
 };
-use hcp_etcd::{Client, ClientOptions, Diagnosis, DiagnosisPolicy, MemberState, Tls, Topology};
+use hcp_etcd::{Client, ClientOptions, Diagnosis, DiagnosisPolicy, Tls, Topology};
 use hcp_testkit::process::LocalMembers;
 use hcp_testkit::{ClientTls, EtcdCluster, EtcdClusterBuilder, Writer};
 use tokio_util::sync::CancellationToken;

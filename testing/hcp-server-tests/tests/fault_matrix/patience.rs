@@ -4,15 +4,13 @@ use std::fs;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hcp_etcd::diagnosis::{MemberDiagnosis, MemberState};
 use hcp_etcd::health::ProcessObservation;
 use hcp_etcd::recovery::{
     Action, ControlAction, ControlError, Depth, Executor, MemberControl, Outcome, Progress,
     Replaceable, Step,
 };
-use hcp_etcd::{
-    Client, Clock, Diagnosis, MemberDiagnosis, MemberName, MemberState, SystemClock, Topology,
-    TopologyMember,
-};
+use hcp_etcd::{Client, Clock, Diagnosis, MemberName, SystemClock, Topology, TopologyMember};
 use hcp_testkit::EtcdCluster;
 use hcp_testkit::process::LocalMembers;
 use jiff::{SignedDuration, Timestamp};

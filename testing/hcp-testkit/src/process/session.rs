@@ -8,8 +8,8 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use hcp_etcd::health::{DataState, LastExit, ProcessObservation, ProcessState};
+use hcp_etcd::internal::latest_revision;
 use hcp_etcd::recovery::{ControlAction, ControlError};
-use hcp_etcd::snapshot::latest_revision;
 
 use super::data;
 use super::last_words;

@@ -500,7 +500,6 @@ impl Recording {
     /// Returns `true` if a recorder that has run `since` this time has had no proof for two
     /// minutes. A new leader or a new base takes less.
     #[must_use]
-    #[doc(hidden)]
     pub fn is_behind(&self, since: Timestamp, now: Timestamp) -> bool {
         now.duration_since(self.proved.unwrap_or(since)) > SignedDuration::from_mins(2)
     }

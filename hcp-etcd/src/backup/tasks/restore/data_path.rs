@@ -4,12 +4,13 @@ use std::fmt::Display;
 
 use jiff::Timestamp;
 
+use crate::backup::formats::run::FoldRecipe;
 use crate::backup::formats::run::Run;
 pub use crate::backup::history::backup_history::{BackupHistory, HistoryRecords, Latest};
 use crate::backup::history::restore_point::RestoreTarget;
 pub use crate::backup::history::scope::BackupScope;
 use crate::backup::store::restores::unrecorded;
-use crate::backup::{Backup, BackupError, BackupStore, Chosen, DataChoice, FoldRecipe, Moment};
+use crate::backup::{Backup, BackupError, BackupStore, Chosen, DataChoice, Moment};
 use crate::topology::Topology;
 
 /// Returns the data of a moment. `is_anew` means the same as in a `RestoreRequest`.

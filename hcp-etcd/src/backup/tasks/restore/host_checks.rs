@@ -5,7 +5,8 @@ use super::host_place::{peer_url_of, running_original, serving_majority};
 use super::{RestoreRequest, Review, Run, Source};
 use crate::backup::formats::settings::members_checksum;
 use crate::backup::{BackupError, BackupStore, DataWarning, RestoreRefusal, Survivor};
-use crate::snapshot::{SnapshotContents, latest_revision};
+use crate::snapshot::SnapshotContents;
+use crate::snapshot::compare::latest_revision;
 use crate::topology::{EtcdUrl, MemberName};
 
 /// Returns the peer URLs of an old cluster that runs beside the new `members`. Returns `None` if the

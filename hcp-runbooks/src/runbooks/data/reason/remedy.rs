@@ -3,8 +3,8 @@
 use std::fmt;
 use std::sync::Arc;
 
-use hcp_etcd::ManualPage;
 use hcp_etcd::backup::Backup;
+use hcp_etcd::internal::ManualPage;
 
 use crate::NextAction;
 

@@ -3,14 +3,13 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use hcp_core::conditions::names::hosted_cluster_conditions::AVAILABLE;
-use hcp_core::conditions::names::node_pool_conditions::{
+use hcp_core::internal::HELD_NODES_ANNOTATION;
+use hcp_core::internal::hosted_cluster_conditions::AVAILABLE;
+use hcp_core::internal::node_pool_conditions::{
     UPDATING_CONFIG, UPDATING_PLATFORM_MACHINE_TEMPLATE, UPDATING_VERSION,
 };
 use hcp_core::jiff::Timestamp;
-use hcp_core::pause::{
-    HELD_NODES_ANNOTATION, MARKER_ANNOTATION, Marker, ObservedNodePool, ObservedObject, PausedKind,
-};
+use hcp_core::pause::{MARKER_ANNOTATION, Marker, ObservedNodePool, ObservedObject, PausedKind};
 use hcp_core::platform::PlatformType;
 use hcp_core::version::ReleaseVersion;
 use kube::ResourceExt as _;

@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use hcp_core::jiff::Timestamp;
 use hcp_etcd::backup::Backup;
-use hcp_etcd::snapshot::{Sha256Digest, raised_revision};
+use hcp_etcd::internal::raised_revision;
+use hcp_etcd::snapshot::Sha256Digest;
 use serde_json::Value;
 
 use super::phase::{Phase, Route};

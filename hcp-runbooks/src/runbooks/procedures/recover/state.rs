@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use hcp_core::jiff::Timestamp;
 use hcp_etcd::backup::Backup;
-use hcp_etcd::snapshot::raised_revision;
+use hcp_etcd::internal::raised_revision;
 
 use super::table::{Guard, RECOVER, Row, Step, UNDO};
 use crate::runbooks::data::fold::DataOrigin;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use hcp_core::jiff::{SignedDuration, Timestamp};
 use hcp_etcd::History;
 use hcp_etcd::backup::Backup;
-use hcp_etcd::snapshot::raised_revision;
+use hcp_etcd::internal::raised_revision;
 
 use super::table::{Guard, PREPARED, RestoreStrategy, Row, Step, UNDO, WITH_SCRIPT};
 use crate::runbooks::data::effect::ScriptArguments;

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use hcp_core::pause::RESTORE_HOLD;
+use hcp_core::internal::RESTORE_HOLD;
 
 use super::state::RestoreState;
 use crate::runbooks::data::decision::{Decision, EngineRequest, SideReader, if_answered, wait};

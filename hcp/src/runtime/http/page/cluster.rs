@@ -1,7 +1,7 @@
 //! The page of one cluster.
 
 use hcp_core::jiff::Timestamp;
-use hcp_etcd::MemberState;
+use hcp_etcd::diagnosis::MemberState;
 use maud::{Markup, html};
 
 use super::frame::{accepted, advice, badge, frame, gaps, problem, table};

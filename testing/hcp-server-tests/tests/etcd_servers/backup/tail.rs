@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use etcd_client::{DeleteOptions, GetOptions, PutOptions, Txn, TxnOp};
-use hcp_etcd::backup::{BackupError, BackupStore, send_tail};
+use hcp_etcd::backup::{BackupError, BackupStore};
+use hcp_etcd::internal::send_tail;
 use hcp_etcd::snapshot::RestoreMember;
 use hcp_testkit::EtcdCluster;
 

@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use hcp_etcd::diagnosis::MemberState;
 use hcp_etcd::health::ProbeErrorKind;
 use hcp_etcd::recovery::{Depth, Executor, Outcome, RecoveryPolicy};
-use hcp_etcd::{Client, ClientOptions, ClusterState, MemberState, Observation};
+use hcp_etcd::{Client, ClientOptions, ClusterState, Observation};
 use hcp_testkit::{EtcdCluster, FlipTarget, eventually};
 use tokio_util::sync::CancellationToken;
 

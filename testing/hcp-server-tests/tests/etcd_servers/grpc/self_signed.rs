@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
+use hcp_core::ServerVerifier;
 use hcp_etcd::recovery::Depth;
-use hcp_etcd::{Client, ServerVerifier, Tls};
+use hcp_etcd::{Client, Tls};
 use hcp_testkit::{EtcdCluster, SelfSigned};
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};

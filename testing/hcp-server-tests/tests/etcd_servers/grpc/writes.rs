@@ -1,7 +1,7 @@
 //! The writes of clients since a revision.
 
 use etcd_client::PutOptions;
-use hcp_etcd::Write;
+use hcp_etcd::internal::Write;
 use hcp_testkit::EtcdCluster;
 
 use crate::grpc::support::client;

@@ -1,5 +1,5 @@
 use hcp_core::Operator;
-use hcp_core::conditions::names::node_pool_conditions::{UPDATING_CONFIG, UPDATING_VERSION};
+use hcp_core::internal::node_pool_conditions::{UPDATING_CONFIG, UPDATING_VERSION};
 use hcp_core::jiff::Timestamp;
 use hcp_core::pause::MARKER_ANNOTATION;
 use serde_json::{Value, json};
