@@ -81,6 +81,7 @@ pub(crate) fn is_dns_label(text: &str) -> bool {
 }
 
 /// Returns `true` for a DNS-1123 subdomain, the usual form of names: at most 253 characters, with dots between the parts.
+#[cfg(feature = "api")]
 pub(crate) fn is_dns_subdomain(text: &str) -> bool {
     text.len() <= 253 && text.split('.').all(is_dns_part)
 }

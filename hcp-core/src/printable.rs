@@ -38,6 +38,7 @@ pub(crate) fn is_special(char: char) -> bool {
 }
 
 /// Removes the value from a message of serde, such as `invalid type: string "hunter2", expected a map`.
+#[cfg(any(feature = "api", feature = "yaml"))]
 pub(crate) fn without_value(message: &str) -> String {
     let starts = ["invalid type: ", "invalid value: ", "unknown variant "];
     match message.rsplit_once(", expected ") {

@@ -160,6 +160,7 @@ pub fn find<'a>(conditions: &'a [Condition], kind: &str) -> Option<&'a Condition
 }
 
 /// Returns `true` if the condition of this type exists and has this status.
+#[cfg(feature = "api")]
 pub(crate) fn has_status(conditions: &[Condition], kind: &str, status: ConditionStatus) -> bool {
     find(conditions, kind).is_some_and(|condition| condition.status == status)
 }

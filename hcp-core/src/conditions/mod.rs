@@ -2,10 +2,11 @@
 
 mod condition;
 pub(crate) mod names;
+#[cfg(feature = "api")]
 mod order;
 
+#[cfg(feature = "api")]
 pub(crate) use condition::has_status;
 pub use condition::{Condition, ConditionStatus, find};
-pub(crate) use order::Round;
 #[cfg(feature = "api")]
-pub(crate) use order::is_only_reported;
+pub(crate) use order::{Round, is_only_reported};

@@ -22,6 +22,7 @@ mod upgrade;
 mod upgrade_oracle;
 
 /// Chooses a number of cases: `full` if `HCP_TEST_ALL` is set, and `default` otherwise.
+#[cfg(feature = "api")]
 fn repeats<T>(default: T, full: T) -> T {
     if std::env::var_os("HCP_TEST_ALL").is_some() { full } else { default }
 }

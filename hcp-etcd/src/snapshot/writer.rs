@@ -63,7 +63,7 @@ impl SnapshotWriter {
 
     /// Returns the number of received bytes, to show progress.
     #[must_use]
-    pub(crate) fn received(&self) -> u64 {
+    pub fn received(&self) -> u64 {
         self.incoming.received()
     }
 

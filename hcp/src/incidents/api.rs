@@ -40,7 +40,7 @@ impl FailedApi {
 /// Reports the failed checks in the answer to `/readyz?verbose`. `namespace` is that of the control
 /// plane.
 #[must_use]
-pub(crate) fn judge_readiness(namespace: &str, answer: &str) -> Option<Incident> {
+pub fn judge_readiness(namespace: &str, answer: &str) -> Option<Incident> {
     let failed = answer.lines().filter_map(|line| line.strip_prefix("[-]")?.split(' ').next());
     let failed: Vec<_> = failed.collect();
     let is_replaced = failed.iter().any(|name| LIFECYCLE.iter().any(|own| name.starts_with(own)));
@@ -53,11 +53,7 @@ pub(crate) fn judge_readiness(namespace: &str, answer: &str) -> Option<Incident>
 /// Reports the aggregated APIs that are unavailable, as one incident. Without nodes, only those of
 /// OpenShift count, which run in the control plane.
 #[must_use]
-pub(crate) fn judge_services(
-    failed: &[FailedApi],
-    has_nodes: bool,
-    now: Timestamp,
-) -> Option<Incident> {
+pub fn judge_services(failed: &[FailedApi], has_nodes: bool, now: Timestamp) -> Option<Incident> {
     let counts = |api: &&FailedApi| {
         api.since.is_none_or(|since| now.duration_since(since) >= GRACE)
             && (has_nodes || api.name.ends_with(".openshift.io"))
@@ -76,7 +72,7 @@ pub(crate) fn judge_services(
 
 /// Reports the error with which the API server fails to read the log of a pod on a ready node.
 #[must_use]
-pub(crate) fn judge_tunnel(namespace: &str, error: &str) -> Incident {
+pub fn judge_tunnel(namespace: &str, error: &str) -> Incident {
     let lines = [
         "logs and exec fail: the API server cannot reach a kubelet through konnectivity".to_owned(),
         quote(error),

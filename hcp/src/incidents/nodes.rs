@@ -94,7 +94,7 @@ impl NodeFault {
 impl HostedNodes {
     /// Takes the number of nodes that the pools both want and report, at the time of the reading.
     #[must_use]
-    pub(crate) const fn expecting(expected: usize) -> Self {
+    pub const fn expecting(expected: usize) -> Self {
         Self { expected, count: 0, faults: Vec::new() }
     }
 

@@ -128,7 +128,7 @@ pub fn judge(namespace: &str, members: &[MemberSpace]) -> Option<Incident> {
 
 /// Reports members that have stopped with a full disk. Their data are intact.
 #[must_use]
-pub(crate) fn judge_stopped(namespace: &str, members: &[&str]) -> Option<Incident> {
+pub fn judge_stopped(namespace: &str, members: &[&str]) -> Option<Incident> {
     let claims: Vec<_> = members.iter().map(|member| format!("data-{member}")).collect();
     let object = ObjectName::new("PersistentVolumeClaim", namespace, claims.first()?);
     let lines = [

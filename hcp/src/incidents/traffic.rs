@@ -98,7 +98,7 @@ impl Traffic {
 
     /// Returns `true` if any request was rejected or has failed.
     #[must_use]
-    pub(crate) fn has_errors(&self) -> bool {
+    pub fn has_errors(&self) -> bool {
         !(self.failed.is_empty() && self.rejected.is_empty() && self.ignored.is_empty())
     }
 

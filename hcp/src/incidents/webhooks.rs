@@ -40,7 +40,7 @@ impl Webhook {
     /// that can block. The object needs its `kind`. Those with a URL instead of a Service are left
     /// out, and so are those that only guard their owner's custom resources.
     #[must_use]
-    pub(crate) fn all_in(configuration: &Value) -> Vec<Self> {
+    pub fn all_in(configuration: &Value) -> Vec<Self> {
         let webhooks = items(&configuration["webhooks"]).iter().filter_map(|webhook| {
             let service = &webhook["clientConfig"]["service"];
             let rules = items(&webhook["rules"]).iter().filter(|rule| has_built_in_group(rule));
@@ -65,7 +65,7 @@ impl Webhook {
 impl Backend {
     /// Reads the state from a Service, if it exists, and from its `EndpointSlice` objects.
     #[must_use]
-    pub(crate) fn of(service: Option<&Value>, slices: &[Value]) -> Self {
+    pub fn of(service: Option<&Value>, slices: &[Value]) -> Self {
         let mut endpoints = slices.iter().flat_map(|slice| items(&slice["endpoints"]));
         match service {
             None => Self::Missing,

@@ -26,6 +26,7 @@ impl Backup {
     /// Returns `true` if this backup has an open loss, and has passed the revision of the lost data, and a
     /// member at this position may continue the backup. That member's revision then proves no newer data.
     #[must_use]
+    #[cfg_attr(not(feature = "kube"), expect(dead_code, reason = "only the runbooks ask"))]
     pub(crate) fn loss_explains(&self, cluster_id: ClusterId, revision: u64) -> bool {
         self.cluster_id == cluster_id
             && self

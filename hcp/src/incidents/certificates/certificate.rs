@@ -50,7 +50,7 @@ impl Certificate {
     ///
     /// # Errors
     /// [`UnreadableCertificate`] if the bytes are no X.509 certificate.
-    pub(crate) fn from_der(
+    pub fn from_der(
         place: &ObjectName,
         der: &[u8],
         seen: Timestamp,
@@ -102,10 +102,7 @@ impl Certificate {
 
     /// Reads the values of a Secret whose keys end with `.crt`. Empty ones are left out.
     #[must_use]
-    pub(crate) fn all_in(
-        secret: &Secret,
-        seen: Timestamp,
-    ) -> Vec<Result<Self, UnreadableCertificate>> {
+    pub fn all_in(secret: &Secret, seen: Timestamp) -> Vec<Result<Self, UnreadableCertificate>> {
         let metadata = &secret.metadata;
         let name = metadata.name.as_deref().unwrap_or_default();
         if name == PROFILES {
@@ -128,7 +125,7 @@ impl Certificate {
 
     /// Returns `true` for the certificate of an authority.
     #[must_use]
-    pub(crate) const fn is_ca(&self) -> bool {
+    pub const fn is_ca(&self) -> bool {
         self.is_ca
     }
 
