@@ -29,7 +29,6 @@ pub mod quota;
 pub mod references;
 #[cfg(any(feature = "api", feature = "workloads"))]
 pub mod scheduling;
-pub mod size;
 
 pub use crate::conditions::names::{hosted_cluster_conditions, node_pool_conditions, reasons};
 #[cfg(feature = "api")]

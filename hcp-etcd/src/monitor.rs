@@ -404,15 +404,17 @@ impl Board {
 }
 
 fn report_of(Turn { observation, diagnosis, plan, problem, .. }: Turn) -> Report {
-    let problem = problem.map(|problem| {
-        // Each renewal moves the end of the lock, and an unchanged problem must keep its text.
-        if let RecoveryError::AnotherActs { replica, .. } = &problem {
-            return format!("another replica of this program, {replica}, holds the repair lock");
-        }
-        let cause = std::error::Error::source(&problem).map(|cause| format!(": {cause}"));
-        format!("{problem}{}", cause.unwrap_or_default())
-    });
-    Report { observation, diagnosis, plan, problem }
+    Report { observation, diagnosis, plan, problem: problem.as_ref().map(text_of) }
+}
+
+/// Returns a text that stays the same while the problem does.
+fn text_of(problem: &RecoveryError) -> String {
+    // Each renewal moves the end of the lock.
+    if let RecoveryError::AnotherActs { replica, .. } = problem {
+        return format!("another replica of this program, {replica}, holds the repair lock");
+    }
+    let cause = std::error::Error::source(problem).map(|cause| format!(": {cause}"));
+    format!("{problem}{}", cause.unwrap_or_default())
 }
 
 fn log_change(before: Option<ClusterState>, diagnosis: &Diagnosis, plan: &Plan) {
@@ -466,5 +468,21 @@ impl<A: fmt::Debug, C: fmt::Debug> fmt::Debug for Monitor<A, C> {
             .field("executor", &self.executor)
             .field("config", &self.config)
             .finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use jiff::Timestamp;
+
+    use super::*;
+
+    #[test]
+    fn a_renewed_lock_is_the_same_problem() {
+        let text = |replica: &str, until| {
+            text_of(&RecoveryError::AnotherActs { replica: replica.to_owned(), until })
+        };
+        assert_eq!(text("a", Timestamp::UNIX_EPOCH), text("a", Timestamp::MAX));
+        assert_ne!(text("a", Timestamp::MAX), text("b", Timestamp::MAX));
     }
 }

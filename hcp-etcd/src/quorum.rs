@@ -88,7 +88,7 @@ impl Quorum {
 
     /// Returns the number of voters that must answer.
     #[must_use]
-    pub(crate) const fn size(self) -> usize {
+    pub const fn size(self) -> usize {
         quorum_size(self.voters)
     }
 
@@ -107,7 +107,7 @@ impl Quorum {
 
     /// Returns the quorum after this member has failed. The member stays in the member list.
     #[must_use]
-    pub(crate) fn after_losing(mut self, seat: Seat) -> Self {
+    pub fn after_losing(mut self, seat: Seat) -> Self {
         self.healthy = self.healthy.saturating_sub(usize::from(seat.is_voter() && seat.healthy));
         self
     }

@@ -10,7 +10,7 @@ use serde::Deserialize;
 pub const REPLICAS: &str = hcp_core::OWN_REPLICAS;
 
 /// The annotation in which [`to_zero`] records the numbers that [`restore`] writes back.
-pub(crate) const BEFORE_ZERO: &str = "hcp-nodepool/before-zero";
+pub const BEFORE_ZERO: &str = "hcp-nodepool/before-zero";
 
 /// An annotation [`BEFORE_ZERO`] that cannot be read.
 #[derive(Debug, thiserror::Error)]

@@ -26,6 +26,7 @@ const ROUNDS: &[&[&str]] = &[
     &["hcp-core/reload", "hcp/incidents"],
     &["hcp-etcd/gzip", "hcp/rustls-tls"],
     &["hcp-core/tls", "hcp/check"],
+    &["hcp-core/workloads"],
     &["hcp/alert-gate"],
     &["hcp/usage"],
     &["hcp-etcd/schemars", "hcp/schemars"],

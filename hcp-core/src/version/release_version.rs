@@ -35,7 +35,7 @@ impl ReleaseVersion {
 
     /// Returns `true` for release candidates, nightly builds and the like.
     #[must_use]
-    pub(crate) fn is_prerelease(&self) -> bool {
+    pub fn is_prerelease(&self) -> bool {
         !self.version.pre.is_empty()
     }
 

@@ -349,7 +349,7 @@ impl Diagnosis {
     /// Without a quorum, it is the most advanced member that answers. If that is not good enough, check
     /// [`MemberDiagnosis::is_healthy_voter`]. `None` if all members that answer have bad data.
     #[must_use]
-    pub(crate) fn snapshot_source(&self) -> Option<&MemberDiagnosis> {
+    pub fn snapshot_source(&self) -> Option<&MemberDiagnosis> {
         self.snapshot_source_among(|_| true)
     }
 

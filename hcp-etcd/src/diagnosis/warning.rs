@@ -6,9 +6,9 @@ use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use super::Diagnosis;
+use crate::health::bytes;
 use crate::time::whole_seconds;
 use crate::topology::MemberName;
-use hcp_core::internal::size::bytes;
 
 /// The time before its end from which a certificate is critical, and from which any other is reported.
 const CRITICAL: SignedDuration = SignedDuration::from_hours(3 * 24);

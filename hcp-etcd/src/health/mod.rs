@@ -16,6 +16,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::topology::{ClusterId, MemberId, MemberName, Topology};
 
+pub(crate) use table::bytes;
+
 pub use counters::Counters;
 pub(crate) use error::names_missing_permission;
 pub use error::{ProbeError, ProbeErrorKind};

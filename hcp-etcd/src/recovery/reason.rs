@@ -9,10 +9,10 @@ use crate::counted::counted;
 use crate::diagnosis::{
     ClusterState, Diagnosis, Evidence, FailedCheck, LostHistory, MemberState, Stores,
 };
+use crate::health::bytes;
 use crate::health::{ExitCause, ProbeErrorKind, Space};
 use crate::time::whole_seconds;
 use crate::topology::{MemberId, MemberName};
-use hcp_core::internal::size::bytes;
 
 /// A reason of a plan. `Display` describes it in words, with the remedy. [`rule`](Self::rule) returns its name for
 /// programs.

@@ -9,8 +9,8 @@
 //! | Does this snapshot contain all data of this member? | [`compare`] |
 //!
 //! `etcdutl snapshot status` ignores the digest at the end of a snapshot, and crashes on some damaged files. [`verify`]
-//! checks everything that a restore depends on: the digest, every page, and every revision. [`SnapshotWriter`] gives a
-//! file its name only after this check.
+//! checks everything that a restore depends on: the digest, every page, and every revision. A received
+//! snapshot gets its file name only after this check.
 //!
 //! All functions block, so call them outside async threads. They need little memory: some buffers of up to 128 KiB, one
 //! bit for each page of the database, and about 50 bytes for each key.

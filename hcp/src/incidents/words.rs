@@ -1,7 +1,6 @@
 //! Short texts for people, and small readers of JSON objects.
 
 use hcp_core::api::HostedCluster;
-pub(crate) use hcp_core::internal::size::bytes as size;
 use hcp_core::internal::unchecked_control_plane_namespace;
 use hcp_core::jiff::Timestamp;
 use serde_json::Value;
@@ -25,6 +24,13 @@ pub(crate) fn span(minutes: i64) -> String {
         ..=119 => format!("{minutes} min"),
         120..=2879 => format!("{} h", minutes / 60),
         _ => format!("{} days", minutes / 1440),
+    }
+}
+
+pub(crate) fn size(bytes: u64) -> String {
+    match bytes {
+        ..10_000_000 => format!("{} kB", bytes.div_ceil(1_000)),
+        _ => format!("{} MB", bytes / 1_000_000),
     }
 }
 

@@ -11,11 +11,17 @@ const FOREIGN_FLAGS: &str = "--changed --config-file --data-dir --discovery --di
     --force-new-cluster --initial-cluster --initial-cluster-state --list --metrics-set \
     --monitoring-dashboards --no-default-features --package --private-platform --rest \
     --registry-overrides --show-managed-fields --shutdown-delay-duration --txt-owner-id --wal-dir";
+/// The flags that only the upgrade steps of the changelog may still name.
+const REMOVED_FLAGS: [&str; 2] = ["--bundle", "--bundle-recipient"];
 
 #[test]
 fn the_pages_name_only_commands_and_flags_that_exist() {
     let help = help::all();
-    let mistakes: Vec<_> = pages().iter().flat_map(|page| mistakes(page, &help)).collect();
+    let mut mistakes: Vec<_> = pages().iter().flat_map(|page| mistakes(page, &help)).collect();
+    mistakes.retain(|line| {
+        let is_removed = |flag| line.contains(&format!("there is no flag {flag}:"));
+        !(line.starts_with("CHANGELOG.md:") && REMOVED_FLAGS.into_iter().any(is_removed))
+    });
     assert!(mistakes.is_empty(), "{}", mistakes.join("\n"));
 }
 

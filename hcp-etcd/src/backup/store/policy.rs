@@ -33,7 +33,7 @@ impl BackupStore {
     /// store; delete the marker to allow unencrypted writes again. Default: encryption is required
     /// only if the marker exists.
     #[must_use]
-    pub(crate) const fn with_required_encryption(mut self) -> Self {
+    pub const fn with_required_encryption(mut self) -> Self {
         self.policy.requires_encryption = true;
         self
     }

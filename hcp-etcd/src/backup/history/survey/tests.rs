@@ -115,7 +115,7 @@ async fn the_frozen_samples_and_marks_keep_their_meaning() {
         let surveyed =
             store.survey(File::open(&path).unwrap(), path, vec![Reference::of(old)]).await.unwrap();
         assert_eq!((surveyed.continues(0), new.continuity()), (expected, Some(expected)));
-        // That version has sampled no deleted keys.
+        // The frozen manifests have no `deleted_1`.
         assert_eq!(Some(&Sample { deleted: Vec::new(), ..surveyed.sample }), new.sample());
     }
     let deletion = deleted.open_deletion().unwrap();

@@ -123,3 +123,24 @@ async fn each_cause_has_the_predicates_of_the_table() {
     let expected = include_str!("../../../../tests/data/error-predicates.txt");
     assert!(table == expected, "the table is now:\n{table}");
 }
+
+#[tokio::test]
+async fn missing_data_have_three_kinds() {
+    let kinds = of_requests().await.into_iter().filter_map(|(_, error)| match error {
+        BackupError::NoBackups { cluster, .. } => Some(cluster),
+        BackupError::NoSuchBackup { id, .. } => Some(id),
+        BackupError::NotRecorded { is_pending, .. } => Some(format!("pending: {is_pending}")),
+        _ => None,
+    });
+    assert_eq!(
+        kinds.collect::<Vec<_>>(),
+        [
+            "other",
+            "other",
+            "20200101T000000.000Z",
+            "pending: false",
+            "pending: true",
+            "pending: true"
+        ]
+    );
+}

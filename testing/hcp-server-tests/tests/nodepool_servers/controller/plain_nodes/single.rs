@@ -131,7 +131,11 @@ async fn drained_is_final_while_the_cordon_holds() -> Result {
     // Such a pod proves that somebody had lifted the cordon.
     site.run("db", json!({})).await?;
     let status = site.steps(&drain, 16..30).await?;
-    assert!(is_draining(&status) && site.is_cordoned().await?, "{status}");
+    assert_eq!(
+        (status.phase, status.reason),
+        (DrainPhase::InProgress, Some(DrainReason::PodsProtected))
+    );
+    assert!(site.is_cordoned().await?, "{status}");
     drain.undo(&site.node).await?;
     site.cluster.assert_no_trace().await
 }
