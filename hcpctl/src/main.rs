@@ -147,6 +147,13 @@ fn main() -> ExitCode {
 fn parse_and_run() -> Findings {
     let line: Vec<_> =
         std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
+    // Errors and hints repeat arguments.
+    if line.iter().any(|word| word.contains("PRIVATE KEY-----")) {
+        note_with_examples(
+            "error: an argument is a private key; give the path of its file instead",
+        );
+        return Finding::Usage.into();
+    }
     let matches = match command_line().try_get_matches() {
         Ok(matches) => matches,
         Err(help)

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use hcp_core::internal::pem;
-use hcp_core::{Reloading, ServerVerifier};
+use hcp_core::{Reloading, ServerVerifier, redact};
 use jiff::Timestamp;
 use rustls::ClientConfig;
 use rustls::client::Resumption;
@@ -252,7 +252,8 @@ impl Pem {
     fn file(what: &'static str, path: &Path) -> Result<Self, TlsError> {
         let text = fs::read(path).map_err(|source| TlsError::Read {
             what,
-            path: path.display().to_string(),
+            // People pass the key itself by mistake.
+            path: redact::text(&path.to_string_lossy()).into_owned(),
             source,
         })?;
         Ok(Self { what, place: format!("file {}", path.display()), text })
@@ -312,4 +313,16 @@ pub(super) fn life_of(der: &[u8]) -> Option<Life> {
     let begins = Timestamp::from_second(validity.not_before.timestamp()).ok()?;
     // The last day of the year 9999 means "no end", and is out of range.
     Some((begins, Timestamp::from_second(validity.not_after.timestamp()).unwrap_or(Timestamp::MAX)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_key_in_place_of_a_path_is_not_repeated() {
+        let key = "-----BEGIN PRIVATE KEY-----\nc2VjcmV0\n-----END PRIVATE KEY-----";
+        let Err(error) = Pem::file("client key", Path::new(key)) else { panic!("no such file") };
+        assert!(!format!("{error} {error:?}").contains("c2VjcmV0"), "{error}");
+    }
 }

@@ -5,6 +5,7 @@ use std::io;
 use std::path::Path;
 
 use hcp_core::internal::pem;
+use hcp_core::redact;
 use rustls::RootCertStore;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
@@ -80,7 +81,10 @@ impl Pem {
         let shown = path.display().to_string();
         match fs::read(path) {
             Ok(text) => Ok(Self { what, path: shown, text }),
-            Err(source) => Err(TlsError::Read { what, path: shown, source }),
+            // People pass the key itself by mistake.
+            Err(source) => {
+                Err(TlsError::Read { what, path: redact::text(&shown).into_owned(), source })
+            }
         }
     }
 

@@ -160,3 +160,15 @@ fn a_namespace_selects_in_files_as_it_does_in_a_cluster() {
         assert_eq!(is_noted, flags.contains("nosuch"));
     }
 }
+
+#[test]
+fn a_key_in_place_of_a_path_is_not_repeated() {
+    let key = "-----BEGIN PRIVATE KEY-----\nc2VjcmV0\n-----END PRIVATE KEY-----";
+    for flag in [vec![format!("--key={key}")], vec!["--key".to_owned(), key.to_owned()]] {
+        let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_hcpctl"));
+        let output = command.env_clear().args(["etcd", "status"]).args(flag).output().unwrap();
+        let error = String::from_utf8(output.stderr).unwrap();
+        assert_eq!(output.status.code(), Some(2), "{error}");
+        assert!(error.contains("give the path") && !error.contains("c2VjcmV0"), "{error}");
+    }
+}
