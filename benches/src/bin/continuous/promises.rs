@@ -95,7 +95,7 @@ async fn lost_at_a_kill(hcpctl: &Path) -> Result<f64, Failure> {
         sleep(PERIOD * 9 / 10).await;
         Ok(try_join_all((0..3).map(|member| etcd.cluster.kill(member))).await?)
     };
-    // The writer goes on until its member is dead.
+    // The writer continues until its member is dead.
     let (killed, _): (Result<_, Failure>, _) = tokio::join!(kill, etcd.write());
     killed?;
     sleep(2 * PERIOD).await;

@@ -15,7 +15,7 @@ use tracing::warn;
 use super::file_threads::FileThreads;
 use crate::backup::BackupError;
 
-/// The time after which a request goes on with the last good value.
+/// The time after which a request uses the last good value.
 const RELOAD_PATIENCE: Duration = Duration::from_secs(5);
 /// The time limit for reading a token and exchanging it, with all retries.
 const EXCHANGE_PATIENCE: Duration = Duration::from_secs(4 * 60);

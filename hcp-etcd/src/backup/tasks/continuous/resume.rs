@@ -107,7 +107,7 @@ impl Start {
         Err(End::Broken(last_gap))
     }
 
-    /// Goes on with the watch that was open while the backup at the cursor was taken.
+    /// Continues the watch that was open while the backup at the cursor was taken.
     pub(super) async fn continue_early(
         &self,
         etcd: &dyn Etcd,
