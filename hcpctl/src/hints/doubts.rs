@@ -61,6 +61,11 @@ fn other_data(doubt: &BackupError) -> Vec<String> {
             let keys_back = "to get the keys back, from before the mass deletion";
             return vec![format!("{keys_back}, and to drop all later writes, {}", last_good())];
         }
+        BackupError::NewestInDoubt(entry) => {
+            let older = "to use an older backup with its recorded changes";
+            let hint = |moment| format!("{older}, {}", naming(&DataChoice::At(moment)));
+            return entry.recorded.map(hint).into_iter().collect();
+        }
         BackupError::Refused(refusal) => refusal,
         _ => return Vec::new(),
     };

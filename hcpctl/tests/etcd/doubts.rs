@@ -83,8 +83,48 @@ async fn a_mass_deletion_that_only_the_recording_has_is_refused_until_it_is_acce
     let refusal = host.restore("", 1);
     assert_eq!(exported(&host.hosts, printed(&refusal, "drop all later writes, add ")), 20);
     host.hosts.run(&printed_run(&refusal, "was intended, "), 0);
-    host.restore("", 0);
+    assert!(!host.restore("", 0).contains("last-good"), "that moment no longer has the keys");
     assert_eq!(host.start().await, 0);
+    assert!(!host.take().contains("last-good"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_hint_for_a_truncated_newest_backup_keeps_the_recorded_changes() {
+    let host = recorded().await;
+    let newest = id_in(&host.take()).to_owned();
+    let files = fs::read_dir(host.hosts.path("store/main")).unwrap().map(|it| it.unwrap().path());
+    let mut snapshots = files.filter(|path| path.to_string_lossy().contains(&newest));
+    fs::write(snapshots.find(|path| path.extension().unwrap() != "json").unwrap(), "").unwrap();
+    let refusal = host.hosts.run("backup export main a.db", 1);
+    assert_eq!(exported(&host.hosts, printed(&refusal, "its recorded changes, add ")), 25);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_warning_about_an_unproved_history_names_the_end_of_the_recording() {
+    let mut host = recorded().await;
+    host.etcd.delete("key/", Some(DeleteOptions::new().with_prefix())).await.unwrap();
+    put(&mut host.etcd, 100..125).await;
+    host.compact().await;
+    assert!(host.take().contains("not proved"));
+    host.wipe();
+    let plan = host.restore("--dry-run", 0);
+    let moment = printed(&plan, "the end of its recording, the moment ").split(',').next().unwrap();
+    host.restore(&format!("--at {moment}"), 0);
+    assert_eq!(host.start().await, 25);
+    assert_eq!(host.etcd.get("key/0024", None).await.unwrap().count(), 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_damaged_last_proof_hides_no_missing_segment() {
+    let host = recorded().await;
+    for segment in segments(&host.hosts) {
+        fs::remove_file(segment).unwrap();
+    }
+    fs::write(host.hosts.path("store/main/last.proof"), "").unwrap();
+    assert!(host.hosts.run("backup verify main", 1).contains("last.proof"));
+    tokio::time::sleep(std::time::Duration::from_secs(1)).await; // A listing has whole seconds.
+    host.take();
+    assert_eq!(exported(&host.hosts, ""), 25);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -57,7 +57,7 @@ impl Host {
         self.hosts.wipe(0);
     }
 
-    async fn compact(&mut self) {
+    pub(super) async fn compact(&mut self) {
         let revision = self.etcd.status().await.unwrap().header().unwrap().revision();
         self.etcd
             .compact(revision, Some(etcd_client::CompactionOptions::new().with_physical()))

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::copies::ChosenClusters;
 use super::loss::Acceptance;
 use super::run::Run;
-use crate::backup::{Backup, OrphanSnapshot};
+use crate::backup::{Backup, Moment, OrphanSnapshot};
 use crate::time::whole_seconds;
 
 /// All that a store has of one cluster. [`BackupStore::listing`](crate::backup::BackupStore::listing) returns it.
@@ -41,6 +41,9 @@ pub struct Flawed {
     pub time: Option<Timestamp>,
     /// The problem.
     pub flaw: Flaw,
+    /// Only in an error: the end of the recording that continues an older backup.
+    #[serde(skip)]
+    pub recorded: Option<Moment>,
 }
 
 /// The problem of a [`Flawed`] entry.

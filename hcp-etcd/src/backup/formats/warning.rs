@@ -6,6 +6,7 @@ use jiff::Timestamp;
 use serde::Serialize;
 
 use super::orphan::OrphanSnapshot;
+use crate::backup::Moment;
 
 /// A fact that may make a person choose other data. It prevents no restore.
 #[non_exhaustive]
@@ -48,6 +49,9 @@ pub enum DataWarning {
     Unproved {
         /// The id of that backup.
         backup: String,
+        /// The end of the recording that continues that backup, if there is one.
+        #[serde(skip)]
+        recorded: Option<Moment>,
     },
     /// A member or an import has writes that the chosen data may lack, but does not count as a survivor.
     #[non_exhaustive]
@@ -186,6 +190,24 @@ fn write_before_deletion(
     }
 }
 
+fn write_unproved(
+    f: &mut fmt::Formatter<'_>,
+    backup: &str,
+    recorded: Option<Moment>,
+) -> fmt::Result {
+    write!(
+        f,
+        "the chosen data may lack writes from backup {}, which is older, because the data that \
+         this restore uses are not proved to build on it; restore {} instead only if etcd was \
+         wiped or rolled back between the two, and then kept running",
+        backup.escape_debug(),
+        recorded.map_or_else(
+            || "that older backup".to_owned(),
+            |moment| format!("the end of its recording, the moment {moment},")
+        )
+    )
+}
+
 impl fmt::Display for DataWarning {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -216,14 +238,7 @@ impl fmt::Display for DataWarning {
                  but no continuous backup in the store reaches that revision, so the last of those \
                  writes are not restored"
             ),
-            Self::Unproved { backup } => write!(
-                f,
-                "the chosen data may lack writes from backup {}, which is older, because the data \
-                 that this restore uses are not proved to build on it; restore that older backup \
-                 instead only if etcd was wiped or rolled back between the two, and then kept \
-                 running",
-                backup.escape_debug()
-            ),
+            Self::Unproved { backup, recorded } => write_unproved(f, backup, *recorded),
             Self::OtherData { holder, revision, cause } => write!(
                 f,
                 "{} has other data than the chosen backup, up to revision {revision}, and these data are not restored: {cause}",

@@ -38,6 +38,8 @@ pub(in crate::backup) struct BackupCatalog {
     pub(in crate::backup) chains: Vec<Chain>,
     pub(in crate::backup) steps: Vec<ClockStep>,
     pub(in crate::backup) last_proof: Option<LastProof>,
+    /// The path of a damaged last proof, and a time after its writing.
+    pub(in crate::backup) damaged_proof: Option<(String, Timestamp)>,
     pub(in crate::backup) acceptance: Option<Acceptance>,
     /// The last restores that a quorum has finished, the newest first.
     pub(in crate::backup) restores: Vec<Run>,
@@ -244,7 +246,7 @@ impl BackupCatalog {
     /// Returns `true` if the chain has later revisions than a backup of its branch, although its last proof is
     /// older than that backup. The recorder has then stored the last writes of an etcd that failed.
     fn outlasts(&self, chain: &Chain, backup: &Backup) -> bool {
-        // A chain goes on in a later branch if lost data have come back.
+        // A chain continues in a later branch if lost data have come back.
         let is_of_branch = |fork: &Fork| {
             fork.time < chain.id.began
                 || fork.cause != Cause::Loss

@@ -4,6 +4,7 @@ use super::catalog::BackupCatalog;
 use super::survey::Reference;
 use crate::backup::formats::chain::{ChainId, SegmentFile};
 use crate::backup::formats::copies::{CopyPair, CopyReason};
+use crate::backup::formats::loss::Acceptance;
 use crate::backup::formats::run::Run;
 use crate::backup::formats::sample::Sample;
 use crate::backup::formats::trail::Mark;
@@ -21,8 +22,7 @@ pub(in crate::backup) struct Past {
     /// The restore whose cluster has no backup yet, and the backup on which its data build. Backups
     /// with an open loss may have followed that restore.
     pub(super) restored: Option<(Run, Backup)>,
-    /// `true` if that restore has added recorded changes, and a person has accepted them.
-    pub(super) is_fold_accepted: bool,
+    pub(super) acceptance: Option<Acceptance>,
     /// The samples of all backups, if the restored backup has none.
     pub(super) samples: Vec<Sample>,
     /// The pairs that the new manifest adds to those of `previous`.
@@ -91,17 +91,13 @@ impl Past {
             .and_then(|run| Some((run.clone(), catalog.source_of(run)?.backup.clone())));
         let lacks_sample = restored.as_ref().is_some_and(|(_, source)| source.sample().is_none());
         let samples = catalog.taken().filter_map(Backup::sample).filter(|_| lacks_sample);
-        let is_fold_accepted = restored.as_ref().is_some_and(|(run, source)| {
-            let both = catalog.acceptance.zip(run.recipe.as_ref());
-            both.is_some_and(|(accepted, fold)| accepted.covers_changes(source.time, fold.revision))
-        });
         Some(Self {
             previous: Tip::new(catalog, previous),
             good: good.map(|good| Tip::new(catalog, good)),
             restore: restore.cloned(),
             samples: samples.cloned().collect(),
             restored,
-            is_fold_accepted,
+            acceptance: catalog.acceptance,
             copies: None,
             copy_reason: None,
             is_first_of_cluster: false,

@@ -81,6 +81,7 @@ impl Past {
         let decline = surveyed.decline_since(previous, new.time).filter(|_| is_ordinary);
         new.loss = loss.map(Box::new);
         new.mass_deletion = deletion.map(Box::new);
+        new.apply(self.acceptance);
         let outlived = self.moved.as_ref().filter(|run| {
             new.cluster_id == previous.cluster_id && !new.is_of_copy() && run.is_outlived_by(new)
         });
@@ -194,7 +195,8 @@ impl Past {
         let mut sample = source.sample().or(similar).cloned();
         // The recorded changes may have had a mass deletion, which must not be reported again.
         if let Some((sample, keys)) = sample.as_mut().zip(surveyed.restored_keys)
-            && self.is_fold_accepted
+            && let Some((accepted, fold)) = self.acceptance.zip(run.recipe.as_ref())
+            && accepted.covers_changes(source.time, fold.revision)
         {
             sample.durable_keys = keys;
         }

@@ -1,9 +1,9 @@
 //! Names what a choice of data leaves out, or cannot prove.
 
 use super::catalog::{BackupCatalog, EMPTY};
-use super::restore_point::RestoreTarget;
+use super::restore_point::{RestorePoint, RestoreTarget};
 use crate::backup::formats::ancestry::Cause;
-use crate::backup::{Backup, DataWarning};
+use crate::backup::{Backup, DataWarning, Moment};
 
 impl BackupCatalog {
     /// Returns the warnings about a backup or a fold. `restore_target` is `None` if a person has named these data.
@@ -88,7 +88,21 @@ impl BackupCatalog {
             fork.cause == Cause::Unproved
                 && self.acceptance.is_none_or(|accepted| fork.time >= accepted.until)
         })?;
-        Some(DataWarning::Unproved { backup: fork.after.clone() })
+        let recorded = self.backup(&fork.after).and_then(|older| self.end_of_recording(older));
+        Some(DataWarning::Unproved { backup: fork.after.clone(), recorded })
+    }
+
+    /// Returns the last recorded moment that continues this backup.
+    fn end_of_recording(&self, backup: &Backup) -> Option<Moment> {
+        let range = self.recorded_ranges().into_iter().find(|range| {
+            range.span.last_revision > backup.revision && self.is_base(backup, range.chain)
+        })?;
+        let revision = range.span.last_revision;
+        self.moment_of(&RestorePoint {
+            recorded_range: Some(range),
+            revision,
+            ..RestorePoint::at(backup)
+        })
     }
 
     fn later_data(&self, chosen: &Backup) -> Option<DataWarning> {

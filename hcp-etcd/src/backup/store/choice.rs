@@ -114,6 +114,7 @@ impl BackupStore {
         {
             chosen = self.open_restore_point(catalog, &earlier, scope).await?;
         }
+        chosen.backup.apply(catalog.acceptance);
         catalog.check_deletion(restore_target, &chosen.backup)?;
         chosen.warnings = catalog.warnings(&chosen.backup, Some(restore_target));
         Ok(chosen)

@@ -123,6 +123,7 @@ impl BackupStore {
         let cluster = bases.first().map_or("", |base| &base.cluster);
         let store = store.writer(cluster).await?;
         let (mut backup, snapshot) = Box::pin(self.build(&target, OldValues::Dropped)).await?;
+        backup.apply(catalog.acceptance);
         catalog.check_deletion_at(moment, &backup)?;
         if let Some(sealed) = self.inherit_attachment(&target, &mut backup).await? {
             self.put_file(sealed, Encoding::default(), &backup.attachment_path()).await?;

@@ -210,7 +210,8 @@ impl BackupStore {
         let now = SystemClock.now();
         let (mut backups, mut unusable, mut flawed, mut errors) = (vec![], vec![], vec![], vec![]);
         for (manifest, path) in read {
-            let entry = |time, flaw| Flawed { manifest: path.to_string(), time, flaw };
+            let entry =
+                |time, flaw| Flawed { manifest: path.to_string(), time, flaw, recorded: None };
             match manifest {
                 Ok(Some(backup)) if is_complete(&backup.snapshot_file(), &files) => {
                     let was_whole = backup.has_attachment();
@@ -306,7 +307,7 @@ fn lost_manifest(cluster: &str, files: &[ObjectMeta], now: Timestamp) -> Option<
         files.iter().filter(is_old_snapshot).filter_map(|it| stem_of(&it.location)).max()?;
     let manifest = directory(cluster).join(format!("{newest}.json")).to_string();
     let is_lost = manifests(files).all(|path| stem_of(path) < Some(newest));
-    is_lost.then_some(Flawed { manifest, time: None, flaw: Flaw::ManifestLost })
+    is_lost.then_some(Flawed { manifest, time: None, flaw: Flaw::ManifestLost, recorded: None })
 }
 
 fn flaw_of(error: &BackupError) -> Flaw {

@@ -105,7 +105,8 @@ impl BackupStore {
     ) -> Result<LocalFold, BackupError> {
         match wanted {
             Wanted::Moment(moment) => {
-                let fold = self.fold_target(&self.target(catalog, moment).await?, None).await?;
+                let mut fold = self.fold_target(&self.target(catalog, moment).await?, None).await?;
+                fold.backup.apply(catalog.acceptance);
                 catalog.check_deletion_at(moment, &fold.backup).map(|()| fold)
             }
             Wanted::Again(recipe) => self.fold_target(&recipe.target(catalog)?, Some(recipe)).await,

@@ -1,6 +1,7 @@
 //! Writes, lists and reads the files of chains.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use futures_util::stream::{self, BoxStream, StreamExt as _, TryStreamExt as _};
 use jiff::Timestamp;
@@ -9,6 +10,7 @@ use object_store::{Error, ObjectMeta, ObjectStoreExt as _, PutPayload};
 use tracing::warn;
 
 use super::list::{Found, orphan_snapshots};
+use super::objects::{entry_of, written_at};
 use super::records::last_edition;
 use super::{BackupStore, READERS};
 use crate::backup::formats::batch::Batch;
@@ -21,6 +23,7 @@ use crate::backup::history::catalog::BackupCatalog;
 use crate::backup::store::segment::{Header, LARGEST, Segment};
 use crate::backup::{Backup, BackupError, Recorded, SegmentCheck, UnprovedSeam, Unusable};
 use crate::health::HashKv;
+use crate::time::after;
 
 /// The number of lists after which a reader gives up, because merges overtake it each time.
 const MOST_LISTS: u8 = 10;
@@ -183,6 +186,10 @@ impl BackupStore {
             match self.record(path, files).await {
                 Ok(proof) => catalog.last_proof = proof,
                 Err(error) if error.is_retryable() => return Err(error),
+                Err(BackupError::Damaged { object, .. }) => {
+                    let written = entry_of(path, files).map_or(Timestamp::MAX, written_at);
+                    catalog.damaged_proof = Some((object, after(written, Duration::from_secs(1))));
+                }
                 // The span then ends with its last segment.
                 Err(error) => {
                     warn!(%error, "the last progress record of the continuous backup is unusable, \

@@ -9,7 +9,7 @@ use crate::backup::formats::chain::{Chain, ChainId};
 use crate::backup::formats::error::not_recorded;
 use crate::backup::history::restore_point::{RestorePoint, RestoreTarget};
 use crate::backup::history::timeline::{Cause, Doubt};
-use crate::backup::{Backup, BackupError, Loss, Moment, Span, Unusable};
+use crate::backup::{Backup, BackupError, Flawed, Loss, Moment, Span, Unusable};
 
 impl BackupCatalog {
     /// Returns the data of a restore, or `None` if the store has no backup. Fails if they are in doubt.
@@ -46,7 +46,8 @@ impl BackupCatalog {
         if let Some(entry) =
             self.flawed.iter().find(|entry| newest.is_none_or(|it| entry.may_be_newer_than(it)))
         {
-            return Err(BackupError::NewestInDoubt(Box::new(entry.clone())));
+            let recorded = restore_point.ok().flatten().and_then(|it| self.moment_of(&it));
+            return Err(BackupError::NewestInDoubt(Box::new(Flawed { recorded, ..entry.clone() })));
         }
         let restore_point =
             restore_point.map_err(|loss| BackupError::DataLost(Box::new(self.explained(loss))))?;
@@ -198,6 +199,13 @@ impl BackupCatalog {
         } else if let Some(chain) = self.orphans().find(is_later) {
             Unusable::NoBackup(chain.id.directory(&restore_point.backup.cluster).to_string())
                 .to_string()
+        } else if let Some((path, written)) = &self.damaged_proof
+            && *written > restore_point.time()
+            && !restore_point.is_earlier
+        {
+            format!(
+                "{path} is damaged, so nothing shows whether the newest recorded changes are missing"
+            )
         } else {
             return Ok(self.check_last_proof(restore_point)?);
         };
