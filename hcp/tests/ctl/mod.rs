@@ -137,8 +137,11 @@ impl Ctl {
         let released = env::var_os("HCPCTL_RELEASED").filter(|_| is_interrupted);
         // No release has this command yet.
         let released = released.filter(|_| !line.starts_with("recover --all"));
+        // A release moves without a whole backup unasked, and does not know this flag.
+        let is_known = |word: &&str| released.is_none() || *word != "--without-whole-backup";
+        let words: Vec<_> = line.split_whitespace().filter(is_known).collect();
         let mut command = self.command(released.map_or_else(program, PathBuf::from));
-        command.args(line.split_whitespace()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        command.args(words).stdout(Stdio::piped()).stderr(Stdio::piped());
         Running(command.spawn().expect("build hcpctl, or give its absolute path in HCPCTL"))
     }
 }
