@@ -36,8 +36,6 @@ pub use crate::facts::deviation::is_failing;
 #[cfg(feature = "api")]
 pub use crate::facts::machines::MachineSummary;
 #[cfg(feature = "api")]
-pub use crate::facts::messages::group_by_message;
-#[cfg(feature = "api")]
 pub use crate::facts::versions::PoolVersions;
 #[cfg(feature = "api")]
 pub use crate::facts::workload::Replicas;

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 ///     ("b", "stopped"),
 ///     ("c", "no quota, request 7c9e6679-7425-40de-944b-e07fc1f90ae7"),
 /// ];
-/// let groups = hcp_core::internal::group_by_message(reports, |(_, message)| (*message).to_owned());
+/// let groups = hcp_core::facts::group_by_message(reports, |(_, message)| (*message).to_owned());
 /// assert_eq!(groups, [vec![reports[0], reports[2]], vec![reports[1]]]);
 /// ```
 #[must_use]

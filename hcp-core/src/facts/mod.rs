@@ -22,8 +22,9 @@
 
 pub(crate) mod deviation;
 pub(crate) mod machines;
-pub(crate) mod messages;
+mod messages;
 pub(crate) mod versions;
 pub(crate) mod workload;
 
 pub use deviation::{Deviation, DeviationKind};
+pub use messages::group_by_message;

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use hcp_core::internal::group_by_message;
+use hcp_core::facts::group_by_message;
 use hcp_core::{Printable, Rule as _};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};

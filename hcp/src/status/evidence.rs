@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use hcp_core::internal::group_by_message;
+use hcp_core::facts::group_by_message;
 use serde::{Deserialize, Serialize};
 
 use super::ProblemStatus;
