@@ -87,7 +87,7 @@ impl Rule {
     /// # Errors
     ///
     /// Returns an error if that part is not a list of rules.
-    #[cfg(feature = "yaml")]
+    #[cfg(feature = "files")]
     pub(crate) fn list_from_document(
         list: &hcp_core::input::Document,
         spelling: Option<Spelling>,
