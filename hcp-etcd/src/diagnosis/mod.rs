@@ -325,7 +325,7 @@ impl Diagnosis {
     ///
     /// Members that do not serve in that cluster are then replaced, and their data are set aside.
     #[must_use]
-    pub(crate) fn accepted(&self) -> Option<History> {
+    pub fn accepted(&self) -> Option<History> {
         let mut history = self.history();
         history.high_water = Some(HighWater { accepted_at: Some(self.made_at), ..self.position? });
         // The new cluster may lack what the old one contained.

@@ -23,6 +23,7 @@ pub struct Counters {
 impl Counters {
     /// Reads the text of a member's `/metrics`. Returns `None` if a series is missing.
     #[must_use]
+    #[cfg(feature = "grpc")]
     pub(crate) fn from_metrics(text: &str) -> Option<Self> {
         let value = |series: &str| -> Option<f64> {
             text.split_once(&format!("\n{series} "))?.1.lines().next()?.parse().ok()

@@ -377,6 +377,7 @@ impl ControlError {
 
     /// Returns `true` if another program works on the members.
     #[must_use]
+    #[cfg(feature = "grpc")]
     pub(crate) const fn is_busy(&self) -> bool {
         matches!(self.cause, Cause::Busy)
     }

@@ -103,7 +103,7 @@ impl Diagnosis {
     ///
     /// # Errors
     /// [`Refusal`] with every rule that forbids deleting the data.
-    pub(crate) fn prove_contained(
+    pub fn prove_contained(
         &self,
         data: &SetAside,
         contents: Comparison,
