@@ -46,7 +46,7 @@ pub(in crate::kube) const RETRY_TIMEOUT: Duration = Duration::from_secs(300);
 /// the process may be killed at any time. Once the pods have left, only [`Self::undo`] uncordons
 /// the node.
 ///
-/// A drain knows nothing of other nodes. For control-plane nodes, or to wait until evicted pods are
+/// A drain handles only its own node. For control-plane nodes, or to wait until evicted pods are
 /// back, use a [`NodeRollout`](crate::kube::NodeRollout).
 ///
 /// # Defaults
